@@ -27,7 +27,7 @@ export type * from './ports/usage.ts'
 export type { ConfState, Entry, HardState, Message, NodeId, SnapshotMeta } from './raft/messages.ts'
 
 /** The definitions that the token of a team may write. `kinds` null allows all kinds. */
-export type WriteScope = { readonly team: string; readonly kinds: readonly string[] | null }
+type WriteScope = { readonly team: string; readonly kinds: readonly string[] | null }
 
 export type WriteRequest = {
   /** The client's Idempotency-Key. Null: the node creates one. */

@@ -102,7 +102,7 @@ class CostReader {
     let previous: FieldCost | undefined
     const limit = end < 0 ? Infinity : end
     while (reader.pos < limit) {
-      const [number, wireType] = reader.tag()
+      const [number, wireType]: readonly [number, number] = reader.tag()
       if (wireType === END_GROUP && number === -end) break
       const field = type.fields.get(number) ?? this.#findExtension(type, number)
       if (field === undefined) {

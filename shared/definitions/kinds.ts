@@ -127,11 +127,6 @@ export type Kind = keyof typeof CORE_KINDS | keyof Specs
 /** The names of all kinds, in that order. */
 export const kindNames = lazy(() => Object.keys(kindSpecs()) as readonly Kind[]) // The keys of a constant object are its names.
 
-/** The kinds whose definitions receive access records or events. */
-export const subscriberKinds = lazy((): readonly Kind[] =>
-  kindNames().filter((kind) => kindRules().get(kind)?.subscription),
-)
-
 type NamedDefinition<K extends Kind, Spec> = {
   readonly kind: K
   readonly name: string

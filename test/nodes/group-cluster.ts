@@ -105,7 +105,7 @@ export async function startGroups(nodes = 1) {
         dataDir,
         port: gateway.httpPort,
         status,
-        async get(headers: Record<string, string> = {}, path = '/') {
+        get: async (headers: Record<string, string> = {}, path = '/') => {
           const response = await fetch(`http://127.0.0.1:${gateway.httpPort}${path}`, { headers })
           const text = await response.text()
           return response.ok ? text : response.status

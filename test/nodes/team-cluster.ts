@@ -49,7 +49,7 @@ export async function startTeams() {
     b: await join('b'),
     admin: writerWith(cluster.adminToken),
     /** The sorted keys of the definitions that a group receives. */
-    async received(group: string): Promise<string[]> {
+    received: async (group: string): Promise<string[]> => {
       const watch = await openWatch(cluster.url(0), await tokenOf(group), '')
       const lines = (await watch.until('snapshot-end')).split('\n')
       await watch.close()

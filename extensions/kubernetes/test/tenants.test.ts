@@ -251,7 +251,7 @@ function inOther({ metadata, spec, ...rest }: Manifest): Manifest {
     ...rest,
     metadata: { ...metadata, namespace: 'other' },
     spec: { ...(spec as object), parentRefs },
-  } as Manifest
+  }
 }
 
 test.each([

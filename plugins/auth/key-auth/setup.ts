@@ -6,7 +6,7 @@ import {
   unverifiedRemover,
   type ApiKeyCredential,
   type AuthenticationResult,
-  type Consumers,
+  type TeamConsumers,
   type Lockout,
 } from 'raftway/callers'
 import { compileRegex } from 'raftway/content'
@@ -169,7 +169,7 @@ function keyIn(exchange: Exchange, { fields, query, cookie }: KeyLocations): Pre
 }
 
 /** Clients differ: some send the key as the user name with any password, and others as the password of any user. */
-function basicKey(exchange: Exchange, consumers: Consumers): PresentedKey | null {
+function basicKey(exchange: Exchange, consumers: TeamConsumers): PresentedKey | null {
   const { username = '', password = '' } = basicCredentials(exchange.header('authorization')) ?? {}
   const given = [username, password].filter((part) => part !== '')
   const key = given.find((part) => consumers.byApiKey(part) !== null) ?? given[0]

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import type { Claims, Consumers } from 'raftway/callers'
+import type { Claims, TeamConsumers } from 'raftway/callers'
 import type { Identity } from 'raftway/plugin'
 import type { Reply } from 'raftway/plugin'
 import { BoundedMap } from 'raftway/util'
@@ -31,13 +31,13 @@ export function tokenHash(token: string): string {
  */
 export class KnownTokens {
   readonly #identify: Identify
-  readonly #consumers: Consumers
+  readonly #consumers: TeamConsumers
   readonly #known: BoundedMap<string, VerifiedToken>
   readonly #tokensMax: number
   /** Since the cache was empty. */
   #offers = 0
 
-  constructor(identify: Identify, consumers: Consumers, tokensMax = KNOWN_TOKENS_MAX) {
+  constructor(identify: Identify, consumers: TeamConsumers, tokensMax = KNOWN_TOKENS_MAX) {
     this.#known = new BoundedMap(tokensMax, {
       sizeMax: KNOWN_TOKENS_CHARS_MAX,
       sizeOf: ({ chars }) => chars,

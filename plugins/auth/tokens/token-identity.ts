@@ -4,7 +4,7 @@ import {
   consumerValidUntil,
   type Claims,
   type Consumer,
-  type Consumers,
+  type TeamConsumers,
   type Validity,
 } from 'raftway/callers'
 import type { SendToUrl } from 'raftway/http'
@@ -28,7 +28,7 @@ export type Identify = (claims: Claims) => Identity | Reply
  */
 export function identifier(
   options: ClaimUseOptions,
-  consumers: Consumers,
+  consumers: TeamConsumers,
   identifyOwn?: (claims: Claims, plans: readonly string[]) => Identity | Reply | null,
 ): Identify {
   const wanted = Object.entries(options.claims ?? {})

@@ -2,11 +2,10 @@ import { fork, type ChildProcess } from 'node:child_process'
 import { RaftwayError } from '../../base/errors.ts'
 import { TenantQueue } from '../../process/tenant-queue.ts'
 import { entryFile, withModules } from '../../registry/entry-file.ts'
-import { MIB } from './bounds.ts'
 import type { CompileRequest, CompileResult, FromCompiler } from './protocol.ts'
 
 /** Size of the requests of one team that wait for their documents to be compiled. More get 503. @limit Definitions */
-const DOCUMENTS_WAITING_BYTES_MAX = 64 * MIB
+const DOCUMENTS_WAITING_BYTES_MAX = 64 * 1_024 * 1_024
 /** What a request counts as, at least. */
 const REQUEST_BYTES_MIN = DOCUMENTS_WAITING_BYTES_MAX / 256
 /** The process exits after being idle for this long. Starting it takes half a second. */

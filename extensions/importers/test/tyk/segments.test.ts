@@ -205,7 +205,7 @@ test('Secrets reach the groups that need them, and keys stay valid in all groups
   const { parsed } = validate(definitions)
   const namesIn = (group: string) =>
     textsOfGroup(parsed, group)
-      .map((text) => JSON.parse(text).name)
+      .map((text): string => JSON.parse(text).name)
       .toSorted()
   expect(namesIn('one')).toEqual(['alone', 'gold', 'inherits', 'one', 'signing'])
   expect(namesIn('two')).toEqual(['alone', 'gold', 'inherits', 'two'])

@@ -24,6 +24,8 @@ export const ownError = defineErrorMessages({
     'the call contains ids or reasoning from a provider that does not serve this model, or from several providers: use the earlier model, or start a new conversation',
   'BAD_REQUEST.model-websocket':
     'the WebSocket mode is not supported, because its tokens cannot be counted: send POST requests with "stream": true',
+  'BAD_REQUEST.model-grpc':
+    'the tokens of a gRPC call cannot be counted: send the call with Content-Type: application/json',
   'BAD_REQUEST.model-background':
     'the tokens of a background call cannot be counted: omit "background"',
   'UPSTREAM_BAD_RESPONSE.no-events': 'the provider sent no events for a call with "stream": true',

@@ -60,6 +60,7 @@ const NO_PROMPT: ModelRefusal = {
 }
 const FOREIGN_STATE = ownError('BAD_REQUEST.model-state')
 const NO_WEBSOCKET = ownError('BAD_REQUEST.model-websocket')
+const NO_GRPC = ownError('BAD_REQUEST.model-grpc')
 const NO_IMAGES = ownError('ACCESS_DENIED.model-images')
 const NO_BODY = Buffer.alloc(0)
 const KEY_REFUSED = ownError('UPSTREAM_BAD_RESPONSE.provider-key')
@@ -179,6 +180,8 @@ export class ModelCall implements CalledModel {
       return context.exchange.wantsUpgrade && context.exchange.path.endsWith('/responses')
         ? NO_WEBSOCKET
         : NO_ENDPOINT
+    // The gateway would end the call at the client's deadline, or drop its response, before it has seen the usage.
+    if (context.isGrpc) return NO_GRPC
     if (this.#refusal !== null) return this.#refusal
     if (this.endpoint.type === 'list' && choices !== null) {
       const names = [...choices.keys()].filter((name) => this.#choicesFor(name).length > 0)

@@ -3,7 +3,10 @@
  * Goal: limits and quotas count the cost of calls exactly, and no call without a price reaches a provider. Method: a worker, and a
  * stand-in whose calls use 30 + 12 tokens.
  */
-import { describe, expect, test } from 'vitest'
+import { once } from 'node:events'
+import { connect, createServer } from 'node:http2'
+import type { AddressInfo } from 'node:net'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { api, consumer, plan, withKey } from 'raftway/testing'
 import { fromParts, formatAmount, toParts } from '#shared/schemas/model-counts.ts'
 import { planSpecSchema } from '#shared/definitions/consumers/plan.ts'
@@ -154,6 +157,32 @@ describe.each<readonly [string, (fields: Fields, enforce?: false) => PluginSet]>
         await statuses(await modelBench({ ...plugins, model: { prices } }), ['ann huge']),
       ).toBe('200')
   })
+})
+
+test('a client cannot end a call for free with a gRPC deadline', async () => {
+  const calls: unknown[] = []
+  const silent = createServer((request) => void calls.push(request.url))
+  await once(silent.listen(0, '127.0.0.1'), 'listening')
+  const url = `http://127.0.0.1:${(silent.address() as AddressInfo).port}`
+  const bench = await modelBench(
+    { quota: { quotas: [{ ...MONTH, limit: 1 }] }, model: { prices } },
+    { upstream: { targets: [{ url }], protocol: 'http2' } },
+  )
+  const session = connect(bench.worker.url)
+  onTestFinished(() => {
+    session.destroy()
+    silent.close()
+  })
+  const call = session.request({
+    ':method': 'POST',
+    ':path': '/v1/chat/completions',
+    'content-type': 'application/grpc',
+    'grpc-timeout': '1S',
+    'x-api-key': 'key-of-ann',
+  })
+  call.resume().end(JSON.stringify({ model: 'wordy', max_tokens: 500 }))
+  const [record] = await bench.records(1)
+  expect([record?.code, record?.cost, calls]).toEqual(['BAD_REQUEST', 0, []])
 })
 
 test('headers have the unit of the prices, and the largest budget counts the smallest call', async () => {

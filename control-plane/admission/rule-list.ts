@@ -47,8 +47,10 @@ export const RULES: readonly AdmissionRule[] = [
   // A service becomes public only if its API says so.
   {
     validate: ({ changes }) =>
-      changes.flatMap(({ kind, before, after }) =>
-        kind === 'Api' ? findRemovedCallers(before?.value, after?.value) : [],
+      findRemovedCallers(
+        changes.flatMap(({ kind, before, after }) =>
+          kind === 'Api' ? { before: before?.value, after: after?.value } : [],
+        ),
       ),
   },
   // No two Consumers have the same credential.

@@ -5,7 +5,7 @@ import { configKey, nameOfText } from '#gateway/base/definition-text.ts'
 import { backoffMs, withJitter } from '#shared/base/backoff.ts'
 import { EXIT } from '#shared/registry/exit-codes.ts'
 import { CommandFailure } from '#cli/command/failures.ts'
-import { findRemovedCallers } from '#shared/definitions/removed-callers.ts'
+import { findRemovedCallers, type Versions } from '#shared/definitions/removed-callers.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { describeError } from '#shared/base/errors.ts'
 import { VERSION } from '#shared/base/version.ts'
@@ -206,15 +206,18 @@ async function removeOldChunks(
 function compare(lines: readonly Line[], base: Base): PublishResult['results'] {
   const stored = byKey([...base.chunks.keys()].flatMap(splitLines))
   const wanted = byKey(lines)
-  return Array.from(new Map([...wanted, ...stored]), ([key, { kind, name }]) => {
+  const apis: Versions[] = []
+  const results = Array.from(new Map([...wanted, ...stored]), ([key, { kind, name }]) => {
     const [before, after] = [stored.get(key)?.text, wanted.get(key)?.text]
-    if (before === undefined) return { kind, name, change: 'created' }
-    if (after === undefined) return { kind, name, change: 'deleted' }
-    if (kind === 'Api' && before !== after)
-      for (const { path, message } of findRemovedCallers(JSON.parse(before), JSON.parse(after)))
-        throw new CommandFailure(EXIT.invalid, `Api/${name}: ${path} ${message}`)
-    return { kind, name, change: before === after ? 'unchanged' : 'changed' }
+    if (before === after) return { kind, name, change: 'unchanged' } as const
+    if (kind === 'Api')
+      apis.push({ before: before && JSON.parse(before), after: after && JSON.parse(after) })
+    const change = before === undefined ? 'created' : after === undefined ? 'deleted' : 'changed'
+    return { kind, name, change } as const
   })
+  for (const { name, path, message } of findRemovedCallers(apis))
+    throw new CommandFailure(EXIT.invalid, `Api/${name}: ${path} ${message}`)
+  return results
 }
 
 function byKey(lines: readonly Pick<Line, 'text'>[]) {

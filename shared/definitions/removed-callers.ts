@@ -1,17 +1,53 @@
 import type { Issue } from '../base/errors.ts'
+import { shareGroup } from '../base/groups.ts'
 import type { DefinitionInput } from './kinds.ts'
 
-/** Reports an API that loses `callers` without `public: true`. Its gateways would serve it to anyone on their public ports. */
+/** The versions of a definition before and after a write. */
+export type Versions = {
+  readonly before: DefinitionInput | undefined
+  readonly after: DefinitionInput | undefined
+}
+
+const REMEDY =
+  'so anyone could call this API on the public ports: keep it, or confirm that with `public: true`'
+
+/**
+ * Reports the APIs that lose `callers` without `public: true`. Their gateways would serve them to anyone on their public ports. A new API
+ * counts as renamed if it has a group and a path of one that the write deletes.
+ */
 export function findRemovedCallers(
-  before: DefinitionInput | undefined,
-  after: DefinitionInput | undefined,
+  changes: readonly Versions[],
 ): readonly (Issue & { readonly kind: 'Api'; readonly name: string })[] {
-  if (before?.kind !== 'Api' || after?.kind !== 'Api' || before.spec.callers === undefined)
-    return []
-  if (after.spec.callers !== undefined || after.spec.public === true) return []
-  const message =
-    after.spec.internal === true
-      ? 'cannot be replaced by `internal`: keep it, or delete the API and create it again'
-      : 'was removed, so anyone could call this API on the public ports: keep it, or confirm that with `public: true`'
-  return [{ kind: 'Api', name: after.name, path: 'spec.callers', message }]
+  const deleted = Map.groupBy(
+    changes.flatMap(({ before, after }) =>
+      after === undefined && before?.kind === 'Api' && before.spec.callers !== undefined
+        ? [...new Set(before.spec.routes.map(({ path }) => path))].map((path) => ({ path, before }))
+        : [],
+    ),
+    ({ path }) => path,
+  )
+  return changes.flatMap(({ before, after }) => {
+    if (after?.kind !== 'Api') return []
+    const { callers, groups, internal, routes } = after.spec
+    if (callers !== undefined || after.spec.public === true) return []
+    const subject = { kind: 'Api', name: after.name, path: 'spec.callers' } as const
+    if (before?.kind === 'Api') {
+      if (before.spec.callers === undefined) return []
+      const message =
+        internal === true
+          ? 'cannot be replaced by `internal`: keep it, or delete the API and create it again'
+          : `was removed, ${REMEDY}`
+      return { ...subject, message }
+    }
+    if (internal === true) return []
+    const old = [...new Set(routes.map(({ path }) => path))]
+      .values()
+      .flatMap((path) => deleted.get(path) ?? [])
+      .find((each) => shareGroup(each.before.spec.groups, groups))
+    if (old === undefined) return []
+    return {
+      ...subject,
+      message: `was in the API "${old.before.name}" that this one replaces, ${REMEDY}`,
+    }
+  })
 }

@@ -149,6 +149,9 @@ test('an API loses `callers` only with `public: true`, however it is written', a
     () => put({ public: false }),
     () => put({ internal: true }),
     () => replace([...config, api({})]),
+    () => replace([...config, { ...api({}), name: 'renamed' }]),
+    () =>
+      replace([...config, { ...api({ groups: ['*'], hosts: ['bank.test'] }), name: 'renamed' }]),
     () => mesh.admin('POST /v1/rollouts', { operations: [{ op: 'put', ...api({}) }], steps: [50] }),
     () => mesh.admin('POST /v1/rollback', { revision }),
     () => mesh.admin('POST /v1/revert', { revision: revision + 1 }),
@@ -158,6 +161,10 @@ test('an API loses `callers` only with `public: true`, however it is written', a
       status: 422,
       text: expect.stringContaining('spec.callers'),
     })
+  for (const spec of [{ public: true }, { callers: [] }, { routes: [{ path: '/other' }] }]) {
+    const definitions = [...config, { ...api(spec), name: 'renamed' }]
+    expect((await mesh.admin('PUT /v1/config?dryRun=true', { definitions })).status).toBe(200)
+  }
   // Otherwise it would confirm the removal in advance.
   expect((await put({ callers: [], public: true })).status).toBe(422)
   expect([(await put({ public: true })).status, (await put({})).status]).toEqual([200, 200])

@@ -183,8 +183,10 @@ function commandTests(fresh: ServerOf): void {
   test('an API loses `callers` only with `public: true`', async (context) => {
     const url = fresh(context)
     await publishTo(url, [replying('bank', 'ok', { callers: [] })])
-    const { exit, said } = await tryPublish(url, [replying('bank')])
-    expect([exit, said]).toEqual([8, expect.stringContaining('`public: true`')])
+    for (const name of ['bank', 'renamed']) {
+      const { exit, said } = await tryPublish(url, [{ ...replying('bank'), name }])
+      expect([exit, said]).toEqual([8, expect.stringContaining('`public: true`')])
+    }
     await publishTo(url, [replying('bank', 'ok', { public: true })])
   })
 

@@ -20,7 +20,9 @@ const manifest = readJson('package.json')
 const lockfile = readJson('package-lock.json')
 const { '': root, ...locked } = lockfile.packages
 /** Only prebuilt files of these packages are used, so their own dependencies, of hundreds of megabytes, are not installed. */
-const prebuilt = (manifest.prebuiltDependencies ?? []).map((name) => `node_modules/${name}`)
+const prebuilt = Object.keys(manifest.prebuiltDependencies ?? {}).map(
+  (name) => `node_modules/${name}`,
+)
 const pinnedNode = resolve(
   `node_modules/node/bin/node${process.platform === 'win32' ? '.exe' : ''}`,
 )

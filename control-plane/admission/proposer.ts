@@ -1,6 +1,7 @@
 import { isSelfService } from '#shared/definitions/changes.ts'
 import type { Definition, Kind } from '#shared/definitions/kinds.ts'
 import { hasManager } from '#shared/definitions/managed-by.ts'
+import { isCreatedByPlugin } from '#shared/definitions/plugin-uses.ts'
 import { RaftwayError } from '#shared/base/errors.ts'
 import { applyChanges, applyInSteps, type RoutingTable } from '#shared/routing/table.ts'
 import { assert } from '#shared/base/assert.ts'
@@ -302,7 +303,7 @@ export class Proposer {
 
   /**
    * The config revision that the command requires. Self-service revisions since the requested one are not a conflict, unless the write
-   * concerns a definition with a manager, which they may have changed.
+   * concerns a definition of a manager or a plugin, which they may have changed.
    */
   #resolveGuard(
     { ifConfigRevision: wanted }: WriteRequest,
@@ -316,6 +317,7 @@ export class Proposer {
     const isAffected = operations.some((operation) => {
       const written = operation.op === 'put' ? operation.definition : null
       const { kind, name } = operation.op === 'put' ? operation.definition : operation
+      if (kind === 'Consumer' && isCreatedByPlugin(name)) return true
       return hasManager(written) || hasManager(this.#overlay.get(kind, name))
     })
     return isAffected ? wanted : this.revision

@@ -8,7 +8,7 @@ import { dirname, join, parse, resolve } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { rolldown, type OutputChunk, type Plugin } from 'rolldown'
 import '#bin/modules.ts'
-import { registered } from '#shared/registry/registry.ts'
+import manifest from '../../package.json' with { type: 'json' }
 import { listWithDependencies, readLicence } from '../packages/licences.ts'
 import { INSTALLED, ROOT } from '../packages/program.ts'
 import { writeCodeCache } from './code-cache.ts'
@@ -27,8 +27,10 @@ const ENTRIES = [
   'zod',
 ].toSorted()
 const ENTRY_PREFIX = 'sdk-'
-/** Files of libraries that extensions read, such as scripts for browsers. */
-const LIBRARY_FILES = registered().extensions.flatMap(({ libraryFiles = [] }) => libraryFiles)
+/** Files of libraries that are used as they are, such as scripts for browsers. The bundle has them in its folder `files`. */
+const LIBRARY_FILES = Object.entries<string>(manifest.prebuiltDependencies).map((path) =>
+  join(...path),
+)
 
 const out = resolve(process.argv[2] ?? join(ROOT, 'dist/raftway'))
 const chunks = await bundle()

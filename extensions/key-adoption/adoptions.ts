@@ -1,3 +1,4 @@
+import { SELF_SERVICE_ROLE } from '#shared/definitions/changes.ts'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
@@ -45,6 +46,7 @@ export async function adoptKey(
     const { revision } = await plane.node.write({
       key: null,
       author: `gateway ${gateway.name}`,
+      origin: { caller: `gateway:${gateway.name}`, role: SELF_SERVICE_ROLE, address: '' },
       message: `a key from ${new URL(adoption.url).host}`,
       action: {
         type: 'edit',

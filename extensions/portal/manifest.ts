@@ -16,9 +16,6 @@ export const OPENID_PATH = /\/openid\/?$/
 /** Size of a Publication as JSON, with its OpenAPI document. @limit Developer portal */
 const PUBLICATION_BYTES_MAX = 10 * 1024 * 1024
 
-/** The viewer of OpenAPI documents: one script, which contains its styles. */
-export const VIEWER_FILE = '@scalar/api-reference/dist/browser/standalone.js'
-
 const EVENTS = ['portal-sign-up', 'portal-request', 'portal-approved', 'portal-rejected'] as const
 
 /** Serves the pages of a portal. */
@@ -76,10 +73,6 @@ export const portal = defineExtension({
   needs: ['analytics', 'oidc'],
   needsPlugins: ['authentication'],
   node: () => import('./node/node.ts'),
-  worker: () => ({
-    start: ({ services }) =>
-      services.provide('idTokenReader', ({ portal: options }) => options?.openid !== undefined),
-  }),
   commands: { consumer: async () => (await import('./commands.ts')).COMMANDS },
   events: EVENTS,
   cli: () => ({
@@ -99,7 +92,6 @@ export const portal = defineExtension({
       schema: async () => (await import('./publication.ts')).publicationSchema,
     },
   },
-  libraryFiles: [VIEWER_FILE],
   plugins: [plugin],
 })
 
@@ -129,7 +121,14 @@ function checkApi(api: Api, report: (path: string, message: string) => void): vo
         `routes.${at}`,
         'serves a portal, so it needs `match: prefix` and a plain path such as /developers. For another route, write `portal: false` in its plugins',
       )
-    hasOpenIdRoute ||= OPENID_PATH.test(path)
+    if (!OPENID_PATH.test(path)) continue
+    hasOpenIdRoute = true
+    const oidc = plugins?.['oidc'] ?? api.plugins?.['oidc']
+    if ('openid' in Object(options) && oidc && Reflect.get(Object(oidc), 'keepIdToken') !== true)
+      report(
+        `routes.${at}`,
+        'logs developers in by their ID token: add `keepIdToken: true` to its `oidc`',
+      )
   }
   if (first !== null && 'openid' in Object(first.options) && !hasOpenIdRoute)
     report(

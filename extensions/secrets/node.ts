@@ -14,6 +14,7 @@ import { sealSecret } from '#shared/definitions/secrets/seal.ts'
 import { describeError, RaftwayError, type Issue } from '#shared/base/errors.ts'
 import { ISSUES_MAX } from '#shared/base/bounds.ts'
 import { withOpenSecrets } from '#control-plane/access/seal-definition.ts'
+import { deriveEvents } from './events.ts'
 import { LocalCopies } from './local-copies.ts'
 import { Sources, type Contents } from './sources.ts'
 import { StoreDown } from './vault.ts'
@@ -50,6 +51,7 @@ export function start({ api, services, options, alarms }: NodeHost): AsyncDispos
   const { stores, refreshMs } = options.secrets
   const sources = new Sources(stores, () => api.clock.monotonic())
   const copies = new LocalCopies(api.plane, alarms)
+  services.provide('revisionEvents', deriveEvents)
   services.provide('admissionRule', { resolve: readNewSources(api, sources, copies) })
   const refresher = new Refresher(api, sources, copies, refreshMs)
   return { [Symbol.asyncDispose]: () => refresher.close() }

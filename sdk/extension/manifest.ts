@@ -89,9 +89,5 @@ declare module '#shared/registry/extension.ts' {
     readonly testDefinitions?: (
       definitions: readonly DefinitionInput[],
     ) => Promise<readonly DefinitionInput[]>
-
-    // The bundle
-    /** Files of libraries that it reads, such as scripts for browsers. The bundle gets them in its folder `files`. */
-    readonly libraryFiles?: readonly string[]
   }
 }

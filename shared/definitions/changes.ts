@@ -19,7 +19,7 @@ export function splitKey(key: string): { readonly kind: string; readonly name: s
 /** The key of Defaults, of which there is one. */
 export const DEFAULTS_KEY = definitionKey('Defaults', 'default')
 
-/** The role in the origin of a revision that a caller of APIs has caused, such as by signing up. There may be thousands per day. */
+/** The role in the origin of a revision that a caller of APIs has caused, by signing up or by sending a key that is adopted. There may be thousands per day. */
 export const SELF_SERVICE_ROLE = 'self-service'
 
 /** Whether a caller of APIs has caused a write or a revision. */

@@ -46,8 +46,6 @@ export const historyEvents = lazy(
       'rollout-changed',
       'certificate-renewed',
       'certificate-failed',
-      'secret-rotated',
-      'secret-failed',
       ...(registered().extensions.flatMap(({ events = [] }) => events) as (keyof RevisionEvents)[]),
     ] as const,
 )

@@ -6,7 +6,7 @@ import { appendFile, copyFile, readFile, stat, writeFile } from 'node:fs/promise
 import { delimiter, join } from 'node:path'
 import { request } from 'undici'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { VIEWER_FILE } from '#extensions/portal/manifest.ts'
+import packageJson from '../../package.json' with { type: 'json' }
 import manifest from '../../package.json' with { type: 'json' }
 import { temporaryFolder } from '../kit/folders.ts'
 import { Command, pasteWell, ROOT } from './command.ts'
@@ -62,7 +62,8 @@ test('the first start installs only what running needs, and prints no warning', 
   expect(tools.filter(isInstalled)).toEqual([])
   const libraries = Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies })
   expect(libraries.filter((name) => !isInstalled(name))).toEqual([])
-  expect(isInstalled(VIEWER_FILE)).toBe(true)
+  for (const path of Object.entries(packageJson.prebuiltDependencies))
+    expect(isInstalled(path.join('/'))).toBe(true)
 })
 
 test('later commands neither install nor build again', async () => {

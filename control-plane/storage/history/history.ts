@@ -95,7 +95,7 @@ export async function readDefinitionHistory(
 /**
  * Reconstructs the config at a revision by undoing the history from `current`, which must be the complete config at its
  * revision. The cost depends on the changes since then. Rejects with REVISION_COMPACTED or REVISION_NOT_FOUND.
- * Compacted self-service revisions are not undone. They changed only definitions with a manager, which rollbacks leave alone.
+ * Compacted self-service revisions are not undone. They changed only the Consumers of callers, which rollbacks leave alone.
  */
 export async function readConfigAt(
   place: HistoryLocation,

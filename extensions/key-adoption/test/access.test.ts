@@ -27,6 +27,7 @@ async function start() {
         url: 'http://old.test/',
         hash: hashApiKey('old key'),
       }),
+    revision: () => cluster.node(0).state.revision,
     consumers: () => [...cluster.node(0).state.view('Consumer')],
   }
 }
@@ -50,6 +51,17 @@ test('a team that replaces its config keeps its adopted Consumers', async () => 
     await a('PUT /v1/config', config),
   ]).toEqual([200, 200, 200])
   expect(consumers()).toMatchObject([{ team: 'a' }])
+})
+
+test('an adoption conflicts only with a guarded write that changes its Consumer', async () => {
+  const { admin, adopt, revision } = await start()
+  const shop = { kind: 'Api', name: 'shop', spec: { ...API, plugins: ADOPTING } }
+  await admin('PUT /v1/apis/shop', shop)
+  const ifConfigRevision = revision()
+  await adopt()
+  expect(await admin('PUT /v1/config', { definitions: [shop], ifConfigRevision })).toBe(412)
+  const operations = [{ op: 'put', ...shop, labels: { a: 'b' } }]
+  expect(await admin('POST /v1/transactions', { operations, ifConfigRevision })).toBe(200)
 })
 
 test('an API adopts keys only with Plans that its team may use', async () => {

@@ -50,6 +50,12 @@ export const schema = z.strictObject({
   logoutPath: pathSchema
     .optional()
     .describe('Requests to this path log the user out, on all gateways. Default none.'),
+  keepIdToken: z
+    .boolean()
+    .optional()
+    .describe(
+      'Provides the signed ID token as the claim `id_token`, for a target that verifies it. The cookie grows by its size. Default false.',
+    ),
   afterLogout: z
     .union([pathSchema, remoteUrlSchema])
     .optional()

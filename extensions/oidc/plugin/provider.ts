@@ -58,19 +58,16 @@ export type Grant = TokenGrant | 'refused' | 'unavailable' | 'lost'
 
 const KEYS_CACHE_MS = 600_000
 
-/** The options of the plugin, and whether its sessions must contain the ID token. */
-export type ClientOptions = OidcOptions & { readonly keepsIdToken: boolean }
-
 /** The client of an OpenID provider. */
 export class ProviderClient {
   /** For each call to the provider. */
   readonly timeoutMs: number
-  readonly #options: ClientOptions
+  readonly #options: OidcOptions
   readonly #dependencies: TokenDependencies
   readonly #transport: OAuthTransport
   readonly #document: RemoteDocument<Provider>
 
-  constructor(options: ClientOptions, dependencies: TokenDependencies) {
+  constructor(options: OidcOptions, dependencies: TokenDependencies) {
     this.#options = options
     this.#dependencies = dependencies
     this.timeoutMs = toMilliseconds(options.timeout) ?? 5_000
@@ -117,7 +114,10 @@ export class ProviderClient {
     return {
       claims,
       // It doubles the size of the session cookie.
-      idToken: this.#options.keepsIdToken ? idToken : null,
+      idToken:
+        this.#options.keepIdToken === true || this.#options.logoutPath !== undefined
+          ? idToken
+          : null,
       userInfo: await this.#userInfo(provider, tokenIn(fields['access_token'])),
       refreshToken: tokenIn(fields['refresh_token']),
       seconds: parseSeconds(fields['expires_in']),

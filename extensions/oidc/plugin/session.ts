@@ -16,7 +16,7 @@ export type Session = {
   readonly claims: Claims
   /** Further claims, from the UserInfo endpoint. */
   readonly userInfo: Claims
-  /** For the logout at the provider, and for the service `idTokenReader`. Null if the cookies have no space for it. */
+  /** For the logout at the provider, and for `keepIdToken`. Null if the cookies have no space for it. */
   readonly idToken: string | null
   /** The login that created the session, for a browser that repeats its callback. */
   readonly login: { readonly state: string; readonly path: string | null }
@@ -63,12 +63,12 @@ const NOT_KEPT: ReadonlySet<string> = new Set([
 /** Claims that say whether another claim was verified. Both must come from the same source. */
 const VERIFIED = { email: 'email_verified', phone_number: 'phone_number_verified' }
 
-/** The key of the signed ID token among the claims of a session. Templates, scripts and targets do not see it. */
-export const ID_TOKEN = Symbol('ID token')
-
 /** Returns all claims of a session. */
-export function collectClaims({ claims, userInfo, idToken }: Session): Claims {
-  return { ...claims, ...userInfo, ...(idToken !== null && { [ID_TOKEN]: idToken }) }
+export function collectClaims(
+  { claims, userInfo, idToken }: Session,
+  { keepIdToken }: Pick<OidcOptions, 'keepIdToken'>,
+): Claims {
+  return { ...claims, ...userInfo, ...(keepIdToken && idToken !== null && { id_token: idToken }) }
 }
 
 /** Creates a session from the provider's response. Returns why if that fails. */

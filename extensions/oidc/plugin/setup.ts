@@ -33,7 +33,7 @@ import {
   setCookie,
   setCookies,
 } from './cookies.ts'
-import { ProviderClient, type ClientOptions } from './provider.ts'
+import { ProviderClient } from './provider.ts'
 import { renewOnce, validityMs, type RenewalOutcome } from './renewal.ts'
 import { collectClaims, sessionKey, createSession, type Session } from './session.ts'
 import { service } from './service.ts'
@@ -82,15 +82,13 @@ export const setup: Setup<typeof plugin> = (options, host) => {
 
   const { require, anonymous } = plugins.authentication ?? {}
   const isNeeded = require !== 'none' && anonymous === undefined
-  const keepsIdToken =
-    options.logoutPath !== undefined || host.findService('idTokenReader')?.(plugins) === true
   const dependencies = { ...host, ...host.service(service) }
-  return { authenticator: oidc({ ...options, keepsIdToken }, dependencies, { isNeeded }) }
+  return { authenticator: oidc(options, dependencies, { isNeeded }) }
 }
 
 /** Authenticates users by a session in an encrypted cookie. Users without one are sent to log in. */
 function oidc(
-  options: ClientOptions,
+  options: OidcOptions,
   dependencies: OidcDependencies,
   /** False: anonymous requests are allowed, so users are not sent to log in. */
   { isNeeded }: { readonly isNeeded: boolean },
@@ -123,7 +121,7 @@ class RelyingParty {
   readonly #context: string
   readonly #logoutContext: string
 
-  constructor(options: ClientOptions, dependencies: OidcDependencies, isNeeded: boolean) {
+  constructor(options: OidcOptions, dependencies: OidcDependencies, isNeeded: boolean) {
     this.#options = options
     this.#dependencies = dependencies
     this.#isNeeded = isNeeded
@@ -207,7 +205,7 @@ class RelyingParty {
 
   /** Links the claims to their session, so that a logout also ends long requests. */
   #linkClaims(session: Session): Session['claims'] {
-    const claims = collectClaims(session)
+    const claims = collectClaims(session, this.#options)
     rememberSession(claims, sessionKey(session, this.#logoutContext))
     return claims
   }

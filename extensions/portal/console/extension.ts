@@ -14,11 +14,6 @@ export const extension: ConsoleExtension = {
       load: async () => (await import('./approvals-page.tsx')).ApprovalsPage,
     },
   ],
-  sharedManager: {
-    name: 'portal',
-    notice:
-      'This developer has signed up at a portal, and manages their own keys there. You can change their Plans, or disable them. Keep the labels: the portal needs them.',
-  },
   explainProblem: ({ code }) =>
     code === 'APPROVAL_PENDING' ? { href: href(['approvals']) } : null,
 }

@@ -1,7 +1,6 @@
 // Logging in and signing up, which are the same steps: with a code from a mail, or with OpenID.
 import { addSessionCookies } from 'raftway/http'
 import { withHeaders, type Reply } from 'raftway/plugin'
-import { ID_TOKEN } from '#extensions/oidc/plugin/session.ts'
 import type { Result } from '../contracts.ts'
 import { CODE_MINUTES } from '../settings.ts'
 import { keyPage } from './account-pages.ts'
@@ -19,7 +18,7 @@ const NO_PROOF: Refusal = {
 
 const NO_OIDC = 'the route `openid` of a portal needs the plugin `oidc`'
 const NO_ID_TOKEN =
-  'a login to a portal has no ID token: make `oidc` the only authentication plugin of the route `openid`, put `callbackPath` below ' +
+  'a login to a portal has no ID token: set `keepIdToken`, make `oidc` the only authentication plugin of the route `openid`, put `callbackPath` below ' +
   'that route, and remove claims from ID tokens of more than 5 KB, which do not fit into the session cookie'
 
 /** The form that requests a code. */
@@ -87,10 +86,9 @@ export const confirmCode = withForm(async (visit, form) => {
 export const logInWithOpenId: Handler = async (visit) => {
   const { api, context, options, plugins, services } = visit
   if (options.openid === undefined) return notFound(visit)
-  const claims: { readonly [ID_TOKEN]?: string } = context.identity?.claims ?? {}
-  const idToken = claims[ID_TOKEN]
+  const idToken = context.identity?.claims?.['id_token']
   addSessionCookies(context, withoutOidcSession(visit))
-  if (idToken === undefined) {
+  if (typeof idToken !== 'string') {
     services.warn({ api }, plugins.oidc === undefined ? NO_OIDC : NO_ID_TOKEN)
     const message = `The login with ${options.openid.title} is not set up correctly. Use a code.`
     return loginPage(visit, { type: 'refused', status: 503, message })

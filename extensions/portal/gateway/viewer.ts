@@ -1,7 +1,9 @@
 // The viewer of OpenAPI documents is Scalar. It sanitizes descriptions, and all of its features that use other hosts are turned off.
 import { readFile } from 'node:fs/promises'
-import { VIEWER_FILE } from '../manifest.ts'
 import { compressFile, type CompressedFile } from './compressed-file.ts'
+
+/** One script, which contains its styles. `prebuiltDependencies` in package.json puts it into the bundle. */
+const VIEWER_FILE = '@scalar/api-reference/dist/browser/standalone.js'
 
 let viewer: Promise<CompressedFile> | null = null
 

@@ -30,6 +30,7 @@ function open(openid: object = {}, more: object = {}, at = cluster): Promise<Tes
     clientId: CLIENT_ID,
     sessionSecret: { secret: 'session' },
     callbackPath: '/portal/openid/callback',
+    keepIdToken: true,
     ...more,
   }
   return TestPortal.open(at.url(0), { openid: { title: 'Example ID', ...openid }, oidc })

@@ -218,6 +218,7 @@ test('a login with OpenID needs a verified address, and leaves only the cookie o
     issuer: provider.issuer,
     clientId: CLIENT_ID,
     callbackPath: '/portal/openid/callback',
+    keepIdToken: true,
     ...secrets,
   }
   const logIn = async (claims: object, more: object = {}, plugins: object = { oidc }) => {
@@ -355,6 +356,22 @@ test.for([
   ],
   [/routes\.1.*match: prefix/, {}, { path: '/{tenant}', match: 'template' }],
   [/portal\.openid.*needs a route/, { openid: { title: 'ID' } }, { path: '/b' }],
+  [
+    /routes\.1.*keepIdToken: true/,
+    { openid: { title: 'ID' } },
+    {
+      path: '/a/openid',
+      plugins: {
+        oidc: {
+          issuer: 'https://id.example.com',
+          clientId: 'a',
+          clientSecret: { secret: 'other' },
+          sessionSecret: { secret: 'session' },
+          callbackPath: '/a/openid/callback',
+        },
+      },
+    },
+  ],
   [/too light/, { colors: { accent: '#ffcc00' } }, { path: '/b' }],
   [/data:image/, { logo: '//cdn.example.com/logo.png' }, { path: '/b' }],
 ] as const)('an invalid portal is refused with %s', async ([message, options, route]) => {

@@ -1,10 +1,7 @@
 import type { ServiceRegistry } from '#shared/registry/extension.ts'
 import { X509Certificate } from 'node:crypto'
-import { isDeepStrictEqual } from 'node:util'
 import { isSelfService } from '#shared/definitions/changes.ts'
-import { isSealed } from '#shared/definitions/secrets/secret-values.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
-import { managedFieldsOf, managerOf } from '#shared/definitions/managed.ts'
 import { DEFAULT_TEAM } from '#shared/definitions/ownership.ts'
 import type { WebhookSpec } from '../spec.ts'
 import { describeError, isRaftwayError } from '#shared/base/errors.ts'
@@ -16,7 +13,7 @@ import type { ControlPlane, FleetEventState, HistoryRecord } from '#control-plan
 import { resolveAuthorization } from '#control-plane/base/secret-values.ts'
 import { eventId, type RecentDeliveries } from './next-memory.ts'
 import type { FleetEvent } from './fleet-state.ts'
-import type { DerivedEvent } from '#control-plane/fleet/revision-events.ts'
+import { listRefreshes, type DerivedEvent } from '#control-plane/fleet/revision-events.ts'
 
 /** Maximum config changes per Webhook call, and definitions listed per change. */
 const FLEET_CHANGES_MAX = 20
@@ -128,10 +125,7 @@ export class FleetPoster {
       const clusterId = identity?.clusterId ?? ''
       const events = records.flatMap((record) => [
         ...(isSelfService(record) ? [] : [changeEvent(clusterId, record)]),
-        ...rolloutEvents(clusterId, record),
-        ...managedEvents(clusterId, record),
-        ...this.#options.services
-          .findAll('revisionEvents')
+        ...[rolloutEvents, certificateEvents, ...this.#options.services.findAll('revisionEvents')]
           .flatMap((derive) => derive(record))
           .map((each) => completed(clusterId, record, each)),
       ])
@@ -154,57 +148,27 @@ function completed(
   return { id, event, ...fields, revision, at: new Date(atMs).toISOString() }
 }
 
-function rolloutEvents(clusterId: string, record: HistoryRecord): readonly FleetEvent[] {
-  const { revision, atMs, changes } = record
-  return changes.flatMap(({ after }) => {
+function rolloutEvents({ changes }: HistoryRecord): readonly DerivedEvent[] {
+  return changes.flatMap(({ name, after }) => {
     if (after?.kind !== 'Rollout') return []
     const { state, step, steps, reason, groups, gateways, canaries, author, message } = after.spec
     const progress = { state, step, steps, reason, groups, gateways, canaries: canaries.length }
-    const id = eventId(clusterId, 'rollout-changed', String(revision))
-    const about = { rollout: after.name, ...progress, revision, author, message }
-    return { id, event: 'rollout-changed', ...about, at: new Date(atMs).toISOString() } as const
+    const fields = { rollout: name, ...progress, author, message }
+    return { event: 'rollout-changed', subject: name, fields } as const
   })
 }
 
-/** Reports new contents of managed definitions, and each failed attempt that was recorded. */
-function managedEvents(clusterId: string, record: HistoryRecord): readonly FleetEvent[] {
-  const { revision, atMs, changes } = record
-  return changes.flatMap(({ kind, name, before, after }) => {
-    const source = after === null ? null : managerOf(after)
-    if (before === null || after === null || source === null) return []
-    const [was, is] = [managedFieldsOf(before), managedFieldsOf(after)]
-    const subject = kind === 'Secret' ? 'secret' : 'certificate'
-    const eventOf = (event: FleetEvent['event'], about: object): FleetEvent[] => {
-      const id = eventId(clusterId, event, `${name}/${revision}`)
-      return [
-        {
-          id,
-          event,
-          [subject]: name,
-          source,
-          ...about,
-          revision,
-          at: new Date(atMs).toISOString(),
-        },
-      ]
-    }
-    const error = is.status?.error
-    if (error !== undefined && !isDeepStrictEqual(error, was.status?.error)) {
-      const { message: reason, ...times } = error
-      return eventOf(`${subject}-failed`, { reason, ...times })
-    }
-    if (is.certificate !== undefined && is.certificate !== was.certificate) {
+function certificateEvents(record: HistoryRecord): readonly DerivedEvent[] {
+  return listRefreshes(record, 'Certificate').flatMap(
+    ({ name, source, was, is, failure }): DerivedEvent[] => {
+      const about = { certificate: name, source }
+      if (failure)
+        return [{ event: 'certificate-failed', subject: name, fields: { ...about, ...failure } }]
+      if (is.certificate === undefined || is.certificate === was.certificate) return []
       const expiresAt = new X509Certificate(is.certificate).validToDate.toISOString()
-      return eventOf('certificate-renewed', { expiresAt })
-    }
-    // Only the leader's own writes have no origin. A reseal changes the sealed text too.
-    const isRotated =
-      isSealed(is.value) &&
-      isSealed(was.value) &&
-      is.value.sealed !== was.value.sealed &&
-      record.origin === undefined
-    return isRotated ? eventOf('secret-rotated', {}) : []
-  })
+      return [{ event: 'certificate-renewed', subject: name, fields: { ...about, expiresAt } }]
+    },
+  )
 }
 
 function changeEvent(clusterId: string, record: HistoryRecord): FleetEvent {

@@ -1,24 +1,19 @@
 import { createContext } from 'preact'
 import { useContext } from 'preact/hooks'
-import { managedBy, type Labelled } from '#shared/definitions/managed-by.ts'
+import { hasManager, managedBy, type Labelled } from '#shared/definitions/managed-by.ts'
 import { Notice } from '../components/notice.tsx'
-import { listExtensions } from '../shell/extensions.tsx'
 import { useMay } from '../shell/session.tsx'
+
+type Shown = Labelled & { readonly kind: string }
 
 const ManagedContext = createContext(false)
 
 /** Surrounds the page of one definition. Its value is whether another program manages that definition. */
 export const ManagedProvider = ManagedContext.Provider
 
-/** Whether another program manages a definition, and would overwrite a change. */
-export function isReadOnly(definition: Labelled | null): boolean {
-  const found = managedBy(definition ?? {})
-  return found !== null && noticeOfShared(found.manager) === undefined
-}
-
-function noticeOfShared(manager: string): string | undefined {
-  return listExtensions().find(({ sharedManager }) => sharedManager?.name === manager)
-    ?.sharedManager?.notice
+/** Whether another program manages a definition, and would overwrite a change. An operator can always limit or disable a Consumer. */
+export function isReadOnly(definition: Shown | null): boolean {
+  return hasManager(definition) && definition?.kind !== 'Consumer'
 }
 
 /** Whether another program manages the definition of this page. */
@@ -33,11 +28,16 @@ export function useMayEdit(): boolean {
 }
 
 /** Explains where to change a definition that another program manages. Shows nothing for other definitions. */
-export function ManagedNotice({ definition }: { readonly definition: Labelled | null }) {
+export function ManagedNotice({ definition }: { readonly definition: Shown | null }) {
   const found = managedBy(definition ?? {})
   if (found === null) return null
-  const notice = noticeOfShared(found.manager)
-  if (notice !== undefined) return <Notice type="info">{notice}</Notice>
+  if (!isReadOnly(definition))
+    return (
+      <Notice type="info">
+        This Consumer and its keys are managed by {found.manager}. You can change its Plans, or
+        disable it. Keep its labels.
+      </Notice>
+    )
   return (
     <Notice type="info">
       This definition is managed by {found.manager}, and is read-only here. To change it, edit{' '}

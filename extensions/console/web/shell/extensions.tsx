@@ -85,8 +85,6 @@ export type ConsoleExtension = {
   /** Further ways to add a definition, by its kind. */
   readonly starters?: Readonly<Record<string, readonly Starter[]>>
   readonly panels?: Readonly<Partial<Record<Slot, () => Promise<Panel>>>>
-  /** A manager whose definitions operators may change too, as in the label `raftway.dev/managed-by`, and the notice on their pages. */
-  readonly sharedManager?: { readonly name: string; readonly notice: string }
   /** Provides the traffic columns of lists, grouped by a field of access records. */
   readonly useTraffic?: (field: string, filter?: string) => TrafficByName
   /** Provides the link for a problem that its part on the nodes has reported. Null: it is not one of those. */

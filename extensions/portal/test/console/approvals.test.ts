@@ -65,7 +65,7 @@ describe('Approvals', needs('chromium'), () => {
     const ann = await portal.signUp('ann@example.com')
     const [{ name }] = await portal.consumers()
     const page = await browser.open(`${node}/console/#/consumers/${name}`)
-    await page.getByText('This developer has signed up at a portal').waitFor()
+    await page.getByText('This Consumer and its keys are managed by portal').waitFor()
     await shoot(page, 'developer')
     const confirm = async (action: string): Promise<void> => {
       await page.getByRole('button', { name: action, exact: true }).click()

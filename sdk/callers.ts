@@ -9,7 +9,7 @@ export { basicCredentials } from './callers/basic-credentials.ts'
 export { keepCredential, unverifiedRemover, type CredentialLocation } from './callers/unverified.ts'
 
 // Consumers
-export type { TeamConsumers } from '#gateway/callers/consumers/team-consumers.ts'
+export { TeamConsumers } from '#gateway/callers/consumers/team-consumers.ts'
 export { authorize } from './callers/authorize.ts'
 export type { Consumer } from '#gateway/callers/consumers/consumer.ts'
 export { type HmacSecret, type ApiKeyCredential } from '#gateway/callers/consumers/consumers.ts'

@@ -38,6 +38,9 @@ export { Networks } from '#shared/addresses/networks.ts'
 export { parameterName, queryValues } from '#shared/routing/match/query-parameters.ts'
 export { foldCase, normalParameterName } from '#shared/text/name-spellings.ts'
 
+// Bodies
+export { boundedBody } from '#gateway/request/phases/body-filters.ts'
+
 // gRPC
 export { grpcStatusHeaders, isGrpcType } from '#gateway/http/grpc.ts'
 export { parseGrpcWebCall, isRpc, type GrpcWebCall } from '#gateway/http/rpc-clients.ts'

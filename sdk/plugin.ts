@@ -65,7 +65,6 @@ export type {
   WholeBody,
 } from '#gateway/request/phases/body-filter.ts'
 export type { TunnelFilter, TunnelWriter } from '#gateway/request/phases/tunnel-filter.ts'
-export { boundedBody } from '#gateway/request/phases/body-filters.ts'
 
 // Upstreams and inner requests
 export { findUpstream } from '#gateway/request/phases/plugin.ts'

@@ -5,6 +5,7 @@ import { configKey, nameOfText } from '#gateway/base/definition-text.ts'
 import { backoffMs, withJitter } from '#shared/base/backoff.ts'
 import { EXIT } from '#shared/registry/exit-codes.ts'
 import { CommandFailure } from '#cli/command/failures.ts'
+import { runToEnd } from '#shared/base/steps.ts'
 import { findRemovedCallers, type Versions } from '#shared/definitions/removed-callers.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { describeError } from '#shared/base/errors.ts'
@@ -215,7 +216,7 @@ function compare(lines: readonly Line[], base: Base): PublishResult['results'] {
     const change = before === undefined ? 'created' : after === undefined ? 'deleted' : 'changed'
     return { kind, name, change } as const
   })
-  for (const { name, path, message } of findRemovedCallers(apis))
+  for (const { name, path, message } of runToEnd(findRemovedCallers(apis)))
     throw new CommandFailure(EXIT.invalid, `Api/${name}: ${path} ${message}`)
   return results
 }

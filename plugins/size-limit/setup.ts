@@ -1,10 +1,5 @@
-import {
-  bodyTooLarge,
-  boundedBody,
-  errorReply,
-  type RequestContext,
-  type Setup,
-} from 'raftway/plugin'
+import { boundedBody } from 'raftway/http'
+import { bodyTooLarge, errorReply, type RequestContext, type Setup } from 'raftway/plugin'
 import type plugin from './plugin.ts'
 
 const LENGTH_REQUIRED = errorReply('LENGTH_REQUIRED')

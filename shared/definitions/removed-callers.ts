@@ -1,5 +1,6 @@
 import type { Issue } from '../base/errors.ts'
 import { shareGroup } from '../base/groups.ts'
+import { mapInSteps } from '../base/steps.ts'
 import type { DefinitionInput } from './kinds.ts'
 
 /** The versions of a definition before and after a write. */
@@ -13,20 +14,18 @@ const REMEDY =
 
 /**
  * Reports the APIs that lose `callers` without `public: true`. Their gateways would serve them to anyone on their public ports. A new API
- * counts as renamed if it has a group and a path of one that the write deletes.
+ * counts as renamed if it has a group and a path of one that the write deletes. Yields after each change.
  */
-export function findRemovedCallers(
+export function* findRemovedCallers(
   changes: readonly Versions[],
-): readonly (Issue & { readonly kind: 'Api'; readonly name: string })[] {
-  const deleted = Map.groupBy(
-    changes.flatMap(({ before, after }) =>
-      after === undefined && before?.kind === 'Api' && before.spec.callers !== undefined
-        ? [...new Set(before.spec.routes.map(({ path }) => path))].map((path) => ({ path, before }))
-        : [],
-    ),
-    ({ path }) => path,
+): Generator<undefined, readonly (Issue & { readonly kind: 'Api'; readonly name: string })[]> {
+  const paths = yield* mapInSteps(changes, ({ before, after }) =>
+    after === undefined && before?.kind === 'Api' && before.spec.callers !== undefined
+      ? [...new Set(before.spec.routes.map(({ path }) => path))].map((path) => ({ path, before }))
+      : [],
   )
-  return changes.flatMap(({ before, after }) => {
+  const deleted = Map.groupBy(paths.flat(), ({ path }) => path)
+  const issues = yield* mapInSteps(changes, ({ before, after }) => {
     if (after?.kind !== 'Api') return []
     const { callers, groups, internal, routes } = after.spec
     if (callers !== undefined || after.spec.public === true) return []
@@ -50,4 +49,5 @@ export function findRemovedCallers(
       message: `was in the API "${old.before.name}" that this one replaces, ${REMEDY}`,
     }
   })
+  return issues.flat()
 }

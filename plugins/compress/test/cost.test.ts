@@ -37,7 +37,11 @@ test("a block waits for a few blocks of another API, not for that API's backlog"
   const turns = new PoolTurns()
   const [started, releases]: [string[], (() => void)[]] = [[], []]
   for (const api of [...Array.from({ length: 100 }, () => 'busy'), 'other']) {
-    const context = { route: { api }, identity: null, exchange: { clientAddress: '127.0.0.1' } }
+    const context = {
+      route: { api, traits: { team: 'default' } },
+      identity: null,
+      exchange: { clientAddress: '127.0.0.1' },
+    }
     turns.add(context as RequestContext, 32 * 1_024, (release) => {
       started.push(api)
       releases.push(release)

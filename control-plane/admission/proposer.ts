@@ -8,7 +8,13 @@ import { assert } from '#shared/base/assert.ts'
 import { runToEnd } from '#shared/base/steps.ts'
 import { rolloutMessage } from '../base/running-rollout.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
-import type { OperationResult, StoredChange, WriteCommand, WriteRequest } from '../ports.ts'
+import type {
+  Operation,
+  OperationResult,
+  StoredChange,
+  WriteCommand,
+  WriteRequest,
+} from '../ports.ts'
 import { levelInSteps, withOperations } from '../state-machine/feature-level.ts'
 import { keyReused } from '../state-machine/idempotency.ts'
 import { definitionChange, ROUTES_AT_ONCE, type ReplicatedState } from '../state-machine/state.ts'
@@ -19,7 +25,7 @@ import { authorize, validate, warn } from './phases.ts'
 import { proposeChanges } from './proposed-config.ts'
 import { checkHaltingRollouts, endingOperations, startingOperations } from './rollouts.ts'
 import { RULES } from './rule-list.ts'
-import type { AdmissionRule, Compiled, ProposedWrite } from './rule.ts'
+import { runCheck, type AdmissionRule, type Compiled, type ProposedWrite } from './rule.ts'
 
 /** What the leader adds to a request. */
 export type ProposalContext = {
@@ -187,7 +193,8 @@ export class Proposer {
     const warnings = yield* warn(rules, write, found)
 
     // 3. Add the operations that follow from them.
-    const derived = rules.flatMap(({ derive }) => derive?.(write) ?? [])
+    const derived: Operation[] = []
+    for (const { derive } of rules) if (derive) derived.push(...(yield* runCheck(derive, write)))
     const command = derived.length === 0 ? requested : yield* withOperations(requested, derived)
     const { revision, results, changes } =
       command === requested ? transaction : yield* this.#transact(command)

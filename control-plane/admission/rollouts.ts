@@ -19,9 +19,14 @@ import {
 import { withRevision } from '#shared/definitions/parse.ts'
 import type { RolloutSpec, StagedChangeSpec } from '#shared/definitions/rollout.ts'
 import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
-import { ALL_GROUPS, hasGroup, shareGroup } from '#shared/base/groups.ts'
+import { ALL_GROUPS, commonGroups, hasGroup, shareGroup } from '#shared/base/groups.ts'
 import { NAME_CHARS_MAX } from '#shared/base/bounds.ts'
-import { GroupIndex, type MovedKey } from '#shared/routing/groups/group-index.ts'
+import {
+  GroupIndex,
+  hashed,
+  type HashedDefinition,
+  type MovedKey,
+} from '#shared/routing/groups/group-index.ts'
 import { referencedKeys } from '#shared/routing/groups/references.ts'
 import { applyInSteps, type RoutingTable } from '#shared/routing/table.ts'
 import { authorFault, identifyAuthor } from '../base/rollout-author.ts'
@@ -30,6 +35,7 @@ import type { Operation, StoredChange, WriteRequest } from '../ports.ts'
 import { serializeContent } from './expand.ts'
 import type { Overlay } from './overlay.ts'
 import { reasonToYield, type Rival } from './rollout-precedence.ts'
+import type { ProposedWrite } from './rule.ts'
 import { changesOwnership } from './rules/team-rules.ts'
 
 /** Ended rollouts that are still listed. */
@@ -229,15 +235,47 @@ export function* assertStagedValid(
   const ended = endedBy(changes)
   const staged = stagedIn(config).filter(({ name }) => !ended.has(name))
   for (const [id, own] of Map.groupBy(staged, ({ spec }) => spec.rollout)) {
-    const numbers = { revision: Number(id), createdRevision: Number(id) }
-    const wanted = own.flatMap(toOperations).map((each): DefinitionChange => {
-      if (each.op === 'delete') return each
-      return { op: 'put', definition: withRevision(each.definition, numbers) }
-    })
     // The reason is not given: it may describe the definitions of another team.
-    if (!(yield* applyInSteps(table, wanted)).ok)
+    if (!(yield* applyInSteps(table, own.flatMap(toChanges))).ok)
       throw underRollout(id, 'This write conflicts with a route or a reference of')
   }
+}
+
+/**
+ * Returns the operations that remove from `needs` of running rollouts what their groups no longer need after a write. A key that stayed
+ * would deliver a Secret that another team creates under that name, or the Consumers of a team that is no longer accepted.
+ */
+export function* releaseNeeds(write: ProposedWrite): Generator<undefined, readonly Operation[]> {
+  const { changes, stored } = write
+  const operations: Operation[] = []
+  for (const rollout of stored.mayHaveRollouts ? stored.listOf('Rollout') : []) {
+    if (rollout.kind !== 'Rollout' || write.isWritten(rollout)) continue
+    const { needs } = rollout.spec
+    const mayRelease = (change: StoredChange) =>
+      change.kind === 'Defaults' ||
+      changesOwnership(change) ||
+      definitionKey(change.kind, change.name) in needs
+    if (Object.keys(needs).length === 0 || !changes.some(mayRelease)) continue
+    const index = yield* indexStable(stored)
+    yield* index.apply(changes.filter(({ kind }) => kind !== 'Rollout').map(toIndexChange))
+    const staged = stagedIn(stored).filter(({ spec }) => spec.rollout === rollout.name)
+    yield* index.apply(
+      staged
+        .values()
+        .flatMap(toChanges)
+        .map((each) =>
+          each.op === 'put' ? { ...each, definition: hashed(each.definition) } : each,
+        ),
+    )
+    const kept = Object.entries(needs).map(([key, groups]) => [
+      key,
+      [...commonGroups(groups, index.groupsOf(key))],
+    ])
+    const spec = { ...rollout.spec, needs: Object.fromEntries(kept) }
+    if (JSON.stringify(spec.needs) !== JSON.stringify(needs))
+      operations.push(put(toDefinitionInput({ ...rollout, spec })))
+  }
+  return operations
 }
 
 /** Throws INVALID_REQUEST if a Consumer, which is written at once, would have a Plan that only canaries know. */
@@ -303,21 +341,35 @@ function toOperations({ spec }: StagedDefinition): readonly Operation[] {
   return [spec.op === 'put' ? put(definition) : deletion(definition)]
 }
 
-/** What the changes would do to the config of each group, by key. */
-function* movedBy(
-  changes: readonly StoredChange[],
-  config: Config,
-): Generator<undefined, ReadonlyMap<string, MovedKey>> {
+function toChanges(staged: StagedDefinition): readonly DefinitionChange[] {
+  const revision = Number(staged.spec.rollout)
+  const numbers = { revision, createdRevision: revision }
+  return toOperations(staged).map((each) =>
+    each.op === 'put' ? { op: 'put', definition: withRevision(each.definition, numbers) } : each,
+  )
+}
+
+function toIndexChange({ kind, name, after }: StoredChange): DefinitionChange<HashedDefinition> {
+  return after === null ? { op: 'delete', kind, name } : { op: 'put', definition: after }
+}
+
+/** Places the definitions of a config, without the `needs` of its rollouts. */
+function* indexStable(config: Config): Generator<undefined, GroupIndex> {
   const index = new GroupIndex()
   const stable = kindNames()
     .filter((kind) => kind !== 'Consumer' && kind !== 'Rollout')
     .flatMap((kind) => config.listOf(kind).flatMap(({ name }) => config.find(kind, name) ?? []))
   yield* index.apply(stable.map((definition) => ({ op: 'put', definition })))
-  const moved = yield* index.apply(
-    changes.map(({ kind, name, after }) =>
-      after === null ? { op: 'delete', kind, name } : { op: 'put', definition: after },
-    ),
-  )
+  return index
+}
+
+/** What the changes would do to the config of each group, by key. */
+function* movedBy(
+  changes: readonly StoredChange[],
+  config: Config,
+): Generator<undefined, ReadonlyMap<string, MovedKey>> {
+  const index = yield* indexStable(config)
+  const moved = yield* index.apply(changes.map(toIndexChange))
   return new Map(moved.map((each) => [each.key, each]))
 }
 

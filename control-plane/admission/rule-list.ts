@@ -1,6 +1,6 @@
 import { findRemovedCallers } from '#shared/definitions/removed-callers.ts'
 import { findClashes } from '../state-machine/credentials.ts'
-import { assertNotStaged, assertStagedValid } from './rollouts.ts'
+import { assertNotStaged, assertStagedValid, releaseNeeds } from './rollouts.ts'
 import { together, type AdmissionRule, type Finding, type ProposedWrite } from './rule.ts'
 import { certificateIssues } from './rules/certificate-rules.ts'
 import { findKeyWarnings } from './rules/key-warnings.ts'
@@ -33,7 +33,7 @@ export const RULES: readonly AdmissionRule[] = [
   // A team does not take hosts from the built-in teams.
   { code: 'INVALID_DEFINITION', authorize: sharedGroupFindings },
   // The rules for teams also hold for the canaries of each running rollout.
-  { authorize: refuseStagedViolations },
+  { authorize: refuseStagedViolations, derive: releaseNeeds },
   // A Secret is sent only where it may go.
   { authorize: secretHostIssues },
 

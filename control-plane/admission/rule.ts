@@ -38,7 +38,7 @@ export type AdmissionRule = {
   /** Returns warnings for the response. */
   readonly warn?: Check<Warning>
   /** Returns further operations, which are committed in the same revision. They are for kinds with `writtenBy`, and need no right. */
-  readonly derive?: (write: ProposedWrite) => readonly Operation[]
+  readonly derive?: Check<Operation>
   /** Checks the config that results, with the derived changes. An issue refuses the write with INVALID_DEFINITION. */
   readonly validate?: Check<CompileIssue>
   /** The error for the issues of `authorize`, if it is not FORBIDDEN. */

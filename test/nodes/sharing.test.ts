@@ -8,7 +8,7 @@ import { open, tickingTarget, ticks } from '../gateway/request/revocation-stage.
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { until } from '../kit/until.ts'
 import { ada, KEY, sending, WITH_KEYS, type Input } from './group-cluster.ts'
-import { plan, secret } from './group-writes.ts'
+import { plan, secret, TLS_TARGETS } from './group-writes.ts'
 import { startTeams, team } from './team-cluster.ts'
 
 const WITH_KEY = { 'x-api-key': KEY }
@@ -228,4 +228,31 @@ test('a rollout halts when it loses what it uses, and access is never rolled out
     expect(await received('a')).toEqual([])
     await put(undone)
   }
+})
+
+test('a rollout does not receive what another team creates under a name that it needed', async () => {
+  const { a, b, received } = await startTeams()
+  const bank = { kind: 'Upstream', name: 'bank', spec: TLS_TARGETS }
+  const tls = { clientCertificate: { secret: 's' } }
+  await a.put(secret(), plan('gold'), { ...bank, spec: { ...TLS_TARGETS, tls } })
+  const { id } = (await a.stage(a.api('shop', { upstream: 'bank', ...WITH_KEYS }))).body
+  const needed = [`Rollout/${id}`, 'StagedChange/api.shop', 'Team/a', 'Upstream/bank']
+  expect(await received('a')).toEqual([...needed, 'Plan/gold', 'Secret/s'].toSorted())
+  await a.put(bank)
+  for (const path of ['secrets/s', 'plans/gold'])
+    expect((await a.call(`DELETE /v1/${path}`)).status).toBe(200)
+  await b.put(secret(), plan('gold'))
+  expect(await received('a')).toEqual(needed)
+  expect((await a.call(`POST /v1/rollouts/${id}/promote`, {})).body.state).toBe('promoted')
+})
+
+test('a rollout loses the Consumers of a team that is no longer accepted', async () => {
+  const { a, b, admin, received } = await startTeams()
+  await admin.put(team('a', { accept: ['b'] }))
+  await b.put(ada(), plan('gold'))
+  const { id } = (await a.stage(a.api('shop', WITH_KEYS))).body
+  const own = [`Rollout/${id}`, 'StagedChange/api.shop', 'Team/a']
+  expect(await received('a')).toEqual(['Consumer/ada', 'Plan/gold', ...own])
+  await admin.put(team('a'))
+  expect(await received('a')).toEqual(own)
 })

@@ -198,6 +198,7 @@ test('a definition stays within the lists of its Team, whoever writes it', async
       a.api('x', { groups: ['edge'], hosts: ['a.test'], upstream: 'app' }),
       /^422 spec.upstream connects to app/,
     ],
+    [a.api('x', { internal: true, upstream: 'app' }), /^422 spec.upstream connects to app/],
     [
       of('Listener', { groups: ['edge'], port: 9_000, protocol: 'http' }),
       /^422 spec.port .* another team also uses/,

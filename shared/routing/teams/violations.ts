@@ -185,8 +185,10 @@ function findOutsideLists(
     }),
     ...findOutsideHosts(definition, shared, teams),
     ...namedTargets(definition).flatMap((target) => {
-      // In a group of its own, the application of a sidecar is the team's own.
-      const isOwnApp = target.type === 'upstream' && groups !== null && shared === undefined
+      // In a group of its own, the application of a sidecar is the team's own. An internal API also runs in the groups of its callers.
+      const isInternal = definition.kind === 'Api' && definition.spec.internal === true
+      const isOwnApp =
+        target.type === 'upstream' && groups !== null && shared === undefined && !isInternal
       return isOwnApp || issuers.some(({ path }) => path === target.path)
         ? []
         : checkTarget(target, team, teams)

@@ -1,3 +1,4 @@
+import { teamOf } from '#shared/definitions/ownership.ts'
 import { findRemovedCallers } from '#shared/definitions/removed-callers.ts'
 import { findClashes } from '../state-machine/credentials.ts'
 import { assertNotStaged, assertStagedValid, releaseNeeds } from './rollouts.ts'
@@ -54,7 +55,7 @@ export const RULES: readonly AdmissionRule[] = [
       ),
   },
   // No two Consumers have the same credential.
-  { validate: ({ changes, stored }) => findClashes(changes, (digest) => stored.ownerOf(digest)) },
+  { validate: credentialIssues },
   // The Certificates of a host agree on its clients.
   { validate: certificateIssues },
   // The routes compile, also with the changes of each running rollout. So every committed write can be applied.
@@ -71,4 +72,10 @@ export const RULES: readonly AdmissionRule[] = [
 function refuseStagedDefinitions({ changes, stored }: ProposedWrite): readonly Finding[] {
   if (stored.mayHaveRollouts) assertNotStaged(changes, stored)
   return []
+}
+
+function credentialIssues({ changes, stored, after, request: { scope } }: ProposedWrite) {
+  const isHidden = (name: string) =>
+    scope !== undefined && teamOf(after('Consumer', name) ?? {}) !== scope.team
+  return findClashes(changes, (digest) => stored.ownerOf(digest), isHidden)
 }

@@ -77,11 +77,12 @@ export function diffCredentials(changes: readonly StoredChange[]): readonly {
 
 /**
  * Credentials of changed Consumers that another Consumer has, or that two changed Consumers share. `ownerOf` returns
- * the owner before the changes. Yields after each change.
+ * the owner before the changes. An issue does not name an owner that `isHidden`. Yields after each change.
  */
 export function* findClashes(
   changes: readonly StoredChange[],
   ownerOf: (digest: string) => string | null,
+  isHidden = (_consumer: string) => false,
 ): Generator<undefined, readonly CompileIssue[]> {
   if (!changes.some(isConsumer)) return NOTHING
   const staged = new Map<string, string | null>()
@@ -94,12 +95,14 @@ export function* findClashes(
       if (owner(digest) === name) staged.set(digest, null)
     yield
   }
+  const describe = (name: string) =>
+    isHidden(name) ? 'a Consumer of another team' : `Consumer "${name}"`
   const issues: CompileIssue[] = []
   for (const { kind, name, after } of changes) {
     for (const { digest, path, what } of listCredentials(after?.value ?? null)) {
       const other = owner(digest)
       if (other === null || other === name) staged.set(digest, name)
-      else issues.push({ kind, name, path, message: `Consumer "${other}" has this ${what}` })
+      else issues.push({ kind, name, path, message: `${describe(other)} has this ${what}` })
     }
     yield
   }

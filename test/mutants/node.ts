@@ -201,7 +201,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     name: 'two-consumers-with-one-key',
     fatal: 'whoever shows a key passes for somebody else',
     file: 'control-plane/admission/rule-list.ts',
-    text: `findClashes(changes, (digest) => stored.ownerOf(digest))`,
+    text: `findClashes(changes, (digest) => stored.ownerOf(digest), isHidden)`,
     replacement: `findClashes(changes, () => null)`,
     suites: ['test/control-plane/state-machine/credentials.test.ts'],
   },

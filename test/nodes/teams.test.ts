@@ -316,3 +316,12 @@ test.for([{ default: true }, { hosts: ['*.shop.test'] }])(
     }
   },
 )
+
+test('a team does not learn which Consumer of another team has a credential', async () => {
+  const { a, b, admin } = await startTeams()
+  await b.put(ada())
+  const eve = { ...ada(), name: 'eve' }
+  expect(refusal(await a.write(eve))).toMatch(/hash a Consumer of another team has this key$/)
+  for (const { write } of [b, admin])
+    expect(refusal(await write(eve))).toMatch(/hash Consumer "ada" has this key$/)
+})

@@ -238,6 +238,9 @@ test('a rollout does not receive what another team creates under a name that it 
   const { id } = (await a.stage(a.api('shop', { upstream: 'bank', ...WITH_KEYS }))).body
   const needed = [`Rollout/${id}`, 'StagedChange/api.shop', 'Team/a', 'Upstream/bank']
   expect(await received('a')).toEqual([...needed, 'Plan/gold', 'Secret/s'].toSorted())
+  const { revision } = await a.put(bank)
+  expect((await a.call('POST /v1/revert', { revisions: [revision] })).status).toBe(200)
+  expect(await received('a')).toContain('Secret/s')
   await a.put(bank)
   for (const path of ['secrets/s', 'plans/gold'])
     expect((await a.call(`DELETE /v1/${path}`)).status).toBe(200)

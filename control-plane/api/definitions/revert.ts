@@ -79,8 +79,11 @@ async function findPromotions(
 ): Promise<number[]> {
   const promotions: number[] = []
   for (const revision of revisions) {
-    for (const { after } of await readChanges(api, revision)) {
+    for (const { before, after } of await readChanges(api, revision)) {
       if (after?.kind !== 'Rollout' || after.spec.state !== 'running' || !sees(after)) continue
+      // A write that releases what a rollout needed is not a part of that rollout.
+      if (before?.kind === 'Rollout' && !isDeepStrictEqual(before.spec.needs, after.spec.needs))
+        continue
       // The latest revision of an old rollout deletes it.
       const records = await api.plane.state.readHistory({
         kind: 'Rollout',

@@ -84,6 +84,8 @@ export type WriteRequest = {
   readonly ifConfigRevision: number | null
   /** Validates the write and returns its result, without changing anything. */
   readonly dryRun: boolean
+  /** The digest of the changes whose risks the client accepts. */
+  readonly confirm?: string | undefined
   /** The client waits at another node until that node has applied the write too. */
   readonly isForwarded?: boolean
 }

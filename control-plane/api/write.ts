@@ -81,6 +81,7 @@ export type ArrivedWrite = Omit<LeaderCall, 'isRepeatable' | 'local'> & {
     readonly key: string
     readonly author: string | null
     readonly dryRun: boolean
+    readonly confirm?: string | undefined
   }
   /** Parses the body. Called at most once, and only on the leader. */
   readonly readIntent: () => Promise<WriteIntent>
@@ -126,12 +127,12 @@ export async function runWrite<C extends WriteContract>(
   // 3. Commit on the leader, and wait until this node has applied the write.
   const content = await commitOnLeader(api, {
     ...forwarded(api, request, body.bytes),
-    // Without `wait`: this node waits for the gateways itself.
-    target: dryRun ? `${request.path}?dryRun=true` : request.path,
+    target: targetOnLeader(request),
     options: {
       key: headers['Idempotency-Key'] ?? randomUUID(),
       author: headers['Raftway-Author'] ?? null,
       dryRun,
+      confirm: query.confirm,
     },
     beforeForwarding: () => (dryRun ? undefined : assertCanApply(api)),
     readIntent:
@@ -172,6 +173,13 @@ export async function runWrite<C extends WriteContract>(
   sendResponse(response, { ...content, body: { ...members, rollout: propagation } })
 }
 
+/** The path and query of a write, without `wait`: the node that has received the write waits for the gateways itself. */
+function targetOnLeader({ path, originalUrl }: IncomingCall['request']): string {
+  const query = new URLSearchParams(/\?.*/.exec(originalUrl)?.[0])
+  query.delete('wait')
+  return query.size === 0 ? path : `${path}?${query}`
+}
+
 /**
  * Commits a write on this node if it is the leader, and otherwise forwards the request to the leader. Resolves when the write is visible on this node. Rejects with the errors of `Forwarder`,
  * `ClusterNode.write` and the handler. Rejects with TIMEOUT if the write succeeded but this node is too far behind.
@@ -203,13 +211,13 @@ async function submitIntent(
 ): Promise<ResponseContent> {
   const { action, rollout, ifConfigRevision = null, isAllowed = false } = intent
   const message = intent.message === '' ? null : (intent.message ?? null)
-  const { key, dryRun } = options
+  const { key, dryRun, confirm } = options
   if (!isAllowed) assertMayWriteKinds(caller, collectKinds(action))
   const author = resolveAuthor(caller, options.author)
   const origin = { caller: callerName(caller), role: caller.role, address: caller.address }
   const { team, kinds } = caller
   const scope = team === undefined || isAllowed ? undefined : { team, kinds }
-  const how = { ifConfigRevision, dryRun, isForwarded, scope }
+  const how = { ifConfigRevision, dryRun, confirm, isForwarded, scope }
   const request = { key, author, origin, message, action, rollout, ...how }
   let written: WriteResponse
   try {

@@ -6,6 +6,7 @@ import { lazy } from '../base/lazy.ts'
 
 const MESSAGE_CHARS_MAX = 1_024
 const IDEMPOTENCY_KEY_CHARS_MAX = 128
+const DIGEST_CHARS_MAX = 64
 const WAIT_APPLIED_MS_DEFAULT = 5_000
 /** Longest name that a client may claim for the history. */
 export const AUTHOR_CHARS_MAX = 128
@@ -144,6 +145,11 @@ export const WRITE = {
       .default(WAIT_APPLIED_MS_DEFAULT)
       .describe('How long `wait` waits.'),
     dryRun: z.boolean().default(false).describe('Check everything, and change nothing.'),
+    confirm: z
+      .string()
+      .max(DIGEST_CHARS_MAX)
+      .optional()
+      .describe('`confirm` of the error CONFIRMATION_NEEDED that the same write has received.'),
     // For the last of several transactions: `wait` must cover the groups of the earlier ones too.
     allGroups: z.boolean().default(false).meta({ isInternal: true }),
   },

@@ -74,6 +74,7 @@ export function createConfig(files: readonly TestFile[]): ViteUserConfig {
         longProject('packages', 3, 1),
         // Alone: it writes into dist/ too, and its pods need the whole machine.
         longProject('conformance', 4, 1),
+        longProject('outages', 5, 1),
       ].filter(({ test }) => test.include?.length !== 0),
     },
   }

@@ -13,6 +13,7 @@ export const SLOW_GROUPS = {
   real: 'Runs outside servers or SDKs. The name NAME.real.test.ts declares it, instead of a tag.',
   simulation: 'Tries many more random cases.',
   chaos: 'Injects faults into real processes.',
+  outages: 'Replays wrong writes and well-known outages against a small fleet.',
   packages: 'Builds and installs packages.',
   conformance: 'Runs the official conformance suite of the Gateway API.',
 } as const

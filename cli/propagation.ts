@@ -1,14 +1,21 @@
 import type { ResponseOf } from '#shared/api/contract.ts'
 import type { Propagation, WriteContract, WrittenMany } from '#shared/api/common.ts'
+import type { RolloutStatus } from '#shared/api/rollouts.ts'
 import { getOrCreate } from '#shared/base/get-or-create.ts'
 import { WAIT_APPLIED_MS_MAX } from '#shared/base/bounds.ts'
 import type { ControlClient, CallInput } from './client/control-client.ts'
 import type { ArgumentsOf, OptionSpecs, Terminal } from '#shared/registry/command.ts'
 import { withClient, CONTROL_OPTION, type ClientArguments } from './client/client-options.ts'
 import { EXIT, type ExitCode } from '#shared/registry/exit-codes.ts'
-import { UsageError } from './command/failures.ts'
+import { CommandFailure, UsageError } from './command/failures.ts'
 import { printable, OUTPUT_OPTION, printResult } from './command/output.ts'
 import { formatDuration } from '#shared/text/duration.ts'
+import {
+  readStagingQuery,
+  STAGING_OPTIONS,
+  writeInTurn,
+  type StagingArguments,
+} from './staged-write.ts'
 import { readDuration } from './start/option-values.ts'
 
 const STOPPED_NAMED_MAX = 20
@@ -28,17 +35,65 @@ export const WAIT_OPTIONS = {
 } as const satisfies OptionSpecs
 
 /** Options of every command that changes the config. */
-export const WRITE_OPTIONS = { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION }
+export const WRITE_OPTIONS = {
+  ...WAIT_OPTIONS,
+  ...STAGING_OPTIONS,
+  ...CONTROL_OPTION,
+  ...OUTPUT_OPTION,
+}
 
-export type WaitArguments = ArgumentsOf<typeof WAIT_OPTIONS>
+export type WaitArguments = ArgumentsOf<typeof WAIT_OPTIONS> & StagingArguments
 
 /** A command may make several writes with the same warning. */
 const PRINTED_WARNINGS = new WeakMap<ControlClient, Set<string>>()
 
-type WriteContext = { readonly client: ControlClient; readonly terminal: Terminal }
+type WriteContext = {
+  readonly client: ControlClient
+  readonly terminal: Terminal
+  readonly onWait?: () => void
+}
+
+/** Like `sendWrite`. If Defaults require a rollout, also waits for its turn and its end, and throws CommandFailure if it is withdrawn. */
+export async function writeAndWait<C extends WriteContract>(
+  context: WriteContext,
+  contract: C,
+  input: CallInput<C>,
+  args: WaitArguments,
+): Promise<ResponseOf<C>> {
+  const query = { ...input.query, ...readStagingQuery(args) }
+  const response = await writeInTurn(context, () =>
+    sendWrite(context, contract, { ...input, query }, args),
+  )
+  const { id } = response as Pick<WrittenMany, 'id'> // Every write with the status 202 has it.
+  if (id === undefined || contract.otherResponses?.[202] === undefined) return response
+  context.terminal.log(
+    `rollout ${id} has started, as Defaults require. See: raftway rollout status ${id}`,
+  )
+  if (args.detach === true) return response
+  const { followRollout } = await import('./follow-rollout.ts')
+  const ended = await followRollout(context, id)
+  const rollout = await awaitGateways(context, ended, args)
+  if (ended.state === 'promoted') return { ...response, revision: ended.revision, rollout }
+  throw new CommandFailure(
+    EXIT.error,
+    'the staged change was not applied. If it is meant to cause a status, name that as in --expect 404',
+  )
+}
+
+/** With `--wait`, waits until the gateways have learned how a rollout has ended. Ending it the same way again changes nothing. */
+export async function awaitGateways(
+  context: WriteContext,
+  { id, state }: RolloutStatus,
+  args: WaitArguments,
+): Promise<Propagation | undefined> {
+  if (args.wait !== true) return undefined
+  const { ROLLOUTS } = await import('#shared/api/rollouts.ts')
+  const contract = state === 'promoted' ? ROLLOUTS.promoteRollout : ROLLOUTS.abortRollout
+  return (await sendWrite(context, contract, { params: { id } }, args)).rollout
+}
 
 /** Makes a write, and prints its warnings. If requested, waits for gateways and shows their progress. Throws as the client does. */
-export async function writeAndWait<C extends WriteContract>(
+async function sendWrite<C extends WriteContract>(
   context: WriteContext,
   contract: C,
   input: CallInput<C>,

@@ -77,8 +77,15 @@ export type WriteRequest = {
    * fingerprint, because a store may have changed when a request is repeated.
    */
   readonly managed?: ReadonlyMap<string, ManagedFields> | undefined
-  /** Starts a rollout of the action's changes. Omitted: all gateways get them at once. */
-  readonly rollout?: RolloutOptions | undefined
+  /** Starts a rollout of the action's changes. The leader sets it, with `requiredIn`, if the rollout rule stages the write. */
+  readonly rollout?: (RolloutOptions & Pick<RolloutSpec, 'requiredIn'>) | undefined
+  /**
+   * What the rollout rule does to the write. `rule`: it may stage it. `urgent`: it does not, and conflicting rollouts halt. Omitted:
+   * nothing, as for the writes of a node.
+   */
+  readonly pace?: 'rule' | 'urgent' | undefined
+  /** For a rollout that the rule starts. */
+  readonly expect?: RolloutOptions['expect'] | undefined
   /** Omitted: the caller may write the definitions of all teams. */
   readonly scope?: WriteScope | undefined
   readonly ifConfigRevision: number | null

@@ -27,19 +27,20 @@ import { warnOfUnserved } from '../unserved.ts'
 import { withoutSecrets } from '../secrets.ts'
 import { prunable, PRUNE_OPTIONS, type SelectionArguments } from '../selection.ts'
 import {
+  awaitGateways,
   readTimeoutMs,
   reportPropagation,
   WAIT_OPTIONS,
   writeAndWait,
   type WaitArguments,
 } from '../propagation.ts'
+import { followRollout } from '../follow-rollout.ts'
+import { readStagingQuery } from '../staged-write.ts'
 import { ROLLOUTS } from '#shared/api/rollouts.ts'
 import {
   ROLLOUT_OPTIONS,
   type RolloutArguments,
-  awaitGateways,
   exitCodeOfRollout,
-  followRollout,
   readRolloutOptions,
 } from './rollout.ts'
 import type { ResponseOf } from '#shared/api/contract.ts'
@@ -136,6 +137,7 @@ export async function loadApplyCommands(): Promise<readonly Command[]> {
         const rollout = readRolloutOptions(args)
         // It is a mistake even if there is nothing to write.
         readTimeoutMs(args)
+        readStagingQuery(args)
         const loaded = await loadDefinitions(requireFiles(args.file), terminal, args)
         if (loaded.length === 0) throw new UsageError(`no definition in ${args.file?.join(', ')}`)
         return withClient(args, terminal, async (client) => {
@@ -183,9 +185,12 @@ async function apply(
   loaded: readonly PlacedDefinition[],
   args: ApplyArguments,
 ): Promise<ApplyResult> {
-  for (let plans = 1; ; plans++) {
+  let plans = 1
+  // Each step of another rollout is a revision, so plans do not count while the command waits for one.
+  const patient = { ...context, onWait: () => (plans = 1) }
+  for (; ; plans++) {
     try {
-      return await applyOnce(context, loaded, args)
+      return await applyOnce(patient, loaded, args)
     } catch (error) {
       // The plan for pruning is based on an older config.
       const isLate = error instanceof ApiProblem && error.code === 'REVISION_CONFLICT'
@@ -263,7 +268,7 @@ async function finish(
   const stored = before as readonly DefinitionInput[]
   warnOfLentCredentials(terminal, stored, { written: given, deleted: plan.slice(loaded.length) })
   const { id, state = 'running' } = response
-  if (id !== undefined && args.detach === true)
+  if (id !== undefined && args.detach === true && context.rollout !== null)
     terminal.log(`rollout ${id} has started. See: raftway rollout status ${id}`)
   const ended = id === undefined || args.detach === true ? null : await followRollout(context, id)
   const waited = ended === null ? response.rollout : await awaitGateways(context, ended, args)
@@ -353,12 +358,17 @@ async function write(
       ...(guard === undefined ? {} : { ifConfigRevision: guard }),
     }
     const input = { query: { dryRun: args['dry-run'], ...(at > 0 && { allGroups: true }) }, body }
+    // `finish` follows the rollout of the last transaction.
     const isLast = at === batches.length - 1
     const response: RolloutResponse = await context.terminal.progress.aside(
       () => `writing: ${at} of ${batches.length} transactions`,
       () =>
         rollout === null
-          ? writeAndWait(context, CONFIG.transact, input, { ...args, wait: isLast && args.wait })
+          ? writeAndWait(context, CONFIG.transact, input, {
+              ...args,
+              wait: isLast && args.wait,
+              detach: isLast,
+            })
           : writeAndWait(
               context,
               ROLLOUTS.startRollout,

@@ -23,6 +23,7 @@ import { expandAction, serializeContent, type ExpandedAction } from './expand.ts
 import { Overlay } from './overlay.ts'
 import { authorize, validate, warn } from './phases.ts'
 import { proposeChanges } from './proposed-config.ts'
+import { mayBeStaged, planDelivery } from './rollout-rule.ts'
 import { checkHaltingRollouts, endingOperations, startingOperations } from './rollouts.ts'
 import { RULES } from './rule-list.ts'
 import { runCheck, type AdmissionRule, type Compiled, type ProposedWrite } from './rule.ts'
@@ -112,6 +113,11 @@ export class Proposer {
     return this.#inFlight.length === 0 ? this.#state.uncompiledCount : 0
   }
 
+  /** Whether a request may start a rollout, which takes time in proportion to the whole config. */
+  mayStage(request: WriteRequest): boolean {
+    return mayBeStaged(request, this.#overlay)
+  }
+
   get inFlightCount(): number {
     return this.#inFlight.length
   }
@@ -144,7 +150,7 @@ export class Proposer {
   *#prepareOnce(request: WriteRequest, context: ProposalContext): Generator<undefined, Proposal> {
     const repeat = this.#findRepeat(context)
     if (repeat !== null) return repeat
-    const { action, scope, rollout, managed } = request
+    const { action, scope, managed } = request
     for (const { screen } of this.#listRules()) if (screen) yield* screen(request, this.#overlay)
     const expanded =
       action.type === 'end-rollout'
@@ -153,18 +159,27 @@ export class Proposer {
             paths: new Map<string, string>(),
           }
         : yield* expandAction({ action, scope, managed }, this.#overlay, context.configAtRollback)
-    const requested = { request, operations: expanded.operations, atMs: context.atMs }
+    const delivery = yield* planDelivery(request, expanded.operations, this.#overlay)
+    const {
+      staging,
+      request: { rollout },
+    } = delivery
+    const requested = { ...delivery, operations: expanded.operations, atMs: context.atMs }
     const [proposal, checked] = yield* checkHaltingRollouts(
       requested,
       this.#overlay,
-      (operations) => this.#admit(request, context, { ...expanded, operations }),
+      (operations) => this.#admit(delivery.request, context, { ...expanded, operations }),
     )
-    if (rollout === undefined || proposal.command === null) return proposal
+    if (!staging || !rollout || proposal.command === null) return proposal
+    // A dry run reports the whole change, even while its groups are busy.
+    if (request.dryRun && request.rollout === undefined) {
+      const note = 'this change will start a rollout, because Defaults require it'
+      return { ...proposal, warnings: [...(proposal.warnings ?? []), note] }
+    }
     // The change is valid as a whole. Now only its start is written.
     const { revision = 0, changes = [] } = this.#prepared ?? {}
-    const write = { operations: checked, changes, revision, atMs: context.atMs }
+    const write = { ...staging, operations: checked, changes, revision, atMs: context.atMs }
     const operations = yield* startingOperations({ ...request, rollout }, write, this.#overlay)
-    if (operations === null) return proposal
     const message = rolloutMessage(String(revision), 'started', request.message)
     const start = { ...request, message, rollout: undefined }
     const started = yield* this.#admit(start, context, { ...expanded, operations })

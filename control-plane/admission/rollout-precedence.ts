@@ -14,6 +14,8 @@ export type Rival = {
   readonly atMs: number
   /** It stops sharing something, or changes a Team. That never waits. */
   readonly takesAway?: boolean
+  /** The rollout rule exempts it from waiting. */
+  readonly isUrgent?: boolean
   /** The groups of the rollout that it starts. Omitted: it conflicts with a staged change. */
   readonly groups?: readonly string[]
 }
@@ -24,11 +26,13 @@ export type Rival = {
  */
 export function reasonToYield(
   { spec }: Extract<Definition, { kind: 'Rollout' }>,
-  { author, atMs, groups, takesAway = false }: Rival,
+  { author, atMs, groups, takesAway = false, isUrgent = false }: Rival,
   config: Pick<Overlay, 'get'>,
 ): string | null {
   if (takesAway)
     return 'a Team, or the `team` or `sharedWith` of a definition that it uses, has changed. Start it again'
+  if (isUrgent)
+    return 'it conflicted with a write that never waits, such as a revert or a renewal. Start it again'
   if (!isLimited(spec.startedWith, config)) return null
   if (!isLimited(author, config))
     return `it conflicted with a change by ${author ? `token:${author.token}` : 'the cluster'}, which takes precedence. Start it again`

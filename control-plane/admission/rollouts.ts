@@ -48,34 +48,38 @@ type Config = Pick<Overlay, 'get' | 'find' | 'listOf'>
 type StagedDefinition = Extract<Definition, { kind: 'StagedChange' }>
 type Subject = { readonly kind: string; readonly name: string }
 
+/** The parts of a write that starts a rollout. */
+export type Staging = {
+  /** The definitions that are staged, by `definitionKey`. */
+  readonly keys: ReadonlySet<string>
+  /** What all gateways get at once. */
+  readonly immediate: readonly Operation[]
+  readonly moved: ReadonlyMap<string, MovedKey>
+}
+
 /** Whether a rollout stages changes of this kind. The others grant or revoke access, so they take effect at once. */
-function isStaged(kind: Kind): boolean {
+export function isStaged(kind: Kind): boolean {
   return kind !== 'Consumer' && kind !== 'Secret' && !isLeftAlone(kind)
 }
 
 /**
- * Turns the validated changes of a request into the operations that start its rollout. Returns null if there is nothing to stage.
+ * Turns the validated changes of a request into the operations that start its rollout.
  * A group has one rollout at a time, because their effects could not be told apart: halts the other one, or throws ROLLOUT_RUNNING.
  */
 export function* startingOperations(
   request: WriteRequest & { readonly rollout: NonNullable<WriteRequest['rollout']> },
-  write: {
+  write: Staging & {
     readonly operations: readonly Operation[]
     readonly changes: readonly StoredChange[]
     readonly revision: number
     readonly atMs: number
   },
   config: Config,
-): Generator<undefined, readonly Operation[] | null> {
-  const changes = write.changes.filter(
-    ({ kind, before, after }) =>
-      isStaged(kind) &&
-      !(before && after && serializeContent(before.value) === serializeContent(after.value)),
-  )
-  if (changes.length === 0) return null
-  assertPlansExist(write.changes, config)
+): Generator<undefined, readonly Operation[]> {
+  const { keys, moved } = write
+  const changes = write.changes.filter(({ kind, name }) => keys.has(definitionKey(kind, name)))
+  assertPlansExist(write, config)
   const id = String(write.revision)
-  const moved = yield* movedBy(changes, config)
   const staged = changes.flatMap((change) => buildStagedChanges(id, change, moved))
   const touched = new Set(staged.flatMap(({ groups }) => groups))
   const groups = touched.has(ALL_GROUPS) ? [ALL_GROUPS] : [...touched].sort()
@@ -111,7 +115,8 @@ export function* startingOperations(
     .sort((a, b) => b.createdRevision - a.createdRevision)
     .slice(ROLLOUTS_KEPT_MAX - 1)
   return lastOfEach([
-    ...write.operations.filter((each) => !isStaged(toSubject(each).kind)),
+    ...write.operations.filter((each) => !isStaged(toSubject(each).kind) && !keys.has(keyOf(each))),
+    ...write.immediate,
     ...halts,
     ...staged.map((each) =>
       put({
@@ -133,6 +138,7 @@ export function* startingOperations(
 export function* checkHaltingRollouts<T>(
   write: {
     readonly request: WriteRequest
+    readonly isUrgent: boolean
     readonly operations: readonly Operation[]
     readonly atMs: number
   },
@@ -140,7 +146,7 @@ export function* checkHaltingRollouts<T>(
   check: (operations: readonly Operation[]) => Generator<undefined, T>,
 ): Generator<undefined, readonly [T, readonly Operation[]]> {
   const { action, origin } = write.request
-  const { atMs } = write
+  const { atMs, isUrgent } = write
   let { operations } = write
   // A halted rollout blocks nothing, so each one causes at most one more round.
   for (;;) {
@@ -152,7 +158,7 @@ export function* checkHaltingRollouts<T>(
         action.type === 'end-rollout'
           ? runningRollout(action.id, config.get('Rollout', action.id)).spec.startedWith
           : identifyAuthor(origin, config)
-      const rival = { author, atMs, takesAway: error.extra['mustYield'] === true }
+      const rival = { author, atMs, isUrgent, takesAway: error.extra['mustYield'] === true }
       const halts = haltingOperations(String(error.extra['rollout']), rival, config)
       if (halts === null) throw error
       operations = lastOfEach([...operations, ...halts])
@@ -279,11 +285,15 @@ export function* releaseNeeds(write: ProposedWrite): Generator<undefined, readon
 }
 
 /** Throws INVALID_REQUEST if a Consumer, which is written at once, would have a Plan that only canaries know. */
-function assertPlansExist(changes: readonly StoredChange[], config: Config): void {
-  const staged = new Set(changes.flatMap(({ kind, name }) => (kind === 'Plan' ? name : [])))
+function assertPlansExist(
+  { changes, keys }: Staging & Pick<ProposedWrite, 'changes'>,
+  config: Config,
+): void {
   for (const { name, after } of changes) {
     const plans = after?.value.kind === 'Consumer' ? (after.value.spec.plans ?? []) : []
-    const plan = plans.find((each) => staged.has(each) && config.find('Plan', each) === undefined)
+    const plan = plans.find(
+      (each) => keys.has(definitionKey('Plan', each)) && config.find('Plan', each) === undefined,
+    )
     if (plan === undefined) continue
     const detail = `Consumer "${name}" would change at once, but its new Plan "${plan}" would reach only the canaries. Create the Plan first, without a rollout.`
     throw new RaftwayError('INVALID_REQUEST', detail)
@@ -312,7 +322,8 @@ function stagedName({ kind, name }: Subject, op?: StagedChangeSpec['op']): strin
   return whole.slice(0, NAME_CHARS_MAX - 32) + hash('sha256', whole).slice(0, 32)
 }
 
-function put(definition: DefinitionInput): Operation {
+/** Writes a definition without a guard. */
+export function put(definition: DefinitionInput): Operation {
   return { op: 'put', definition, ifRevision: null }
 }
 
@@ -320,18 +331,20 @@ function deletion({ kind, name }: Pick<Definition, 'kind' | 'name'>): Operation 
   return { op: 'delete', kind, name, ifRevision: null }
 }
 
-function toSubject(operation: Operation): Pick<Definition, 'kind' | 'name'> {
+/** The definition that an operation writes or deletes. */
+export function toSubject(operation: Operation): Pick<Definition, 'kind' | 'name'> {
   return operation.op === 'put' ? operation.definition : operation
+}
+
+/** The `definitionKey` of an operation's subject. */
+export function keyOf(operation: Operation): string {
+  const { kind, name } = toSubject(operation)
+  return definitionKey(kind, name)
 }
 
 /** Keeps the last operation for each definition. A new rollout may stage a definition that a halted one had staged. */
 function lastOfEach(operations: readonly Operation[]): readonly Operation[] {
-  const byKey = new Map<string, Operation>()
-  for (const operation of operations) {
-    const { kind, name } = toSubject(operation)
-    byKey.set(definitionKey(kind, name), operation)
-  }
-  return [...byKey.values()]
+  return [...new Map(operations.map((each) => [keyOf(each), each])).values()]
 }
 
 function toOperations({ spec }: StagedDefinition): readonly Operation[] {
@@ -363,13 +376,26 @@ function* indexStable(config: Config): Generator<undefined, GroupIndex> {
   return index
 }
 
-/** What the changes would do to the config of each group, by key. */
-function* movedBy(
-  changes: readonly StoredChange[],
+/** What the staged operations would do to the config of each group after the immediate ones, by key. */
+export function* movedBy(
+  { staged, immediate }: Readonly<Record<'staged' | 'immediate', readonly Operation[]>>,
   config: Config,
 ): Generator<undefined, ReadonlyMap<string, MovedKey>> {
+  const toChange = (each: Operation): DefinitionChange<HashedDefinition> =>
+    each.op === 'put'
+      ? {
+          op: 'put',
+          definition: hashed(withRevision(each.definition, { revision: 0, createdRevision: 0 })),
+        }
+      : each
   const index = yield* indexStable(config)
-  const moved = yield* index.apply(changes.map(toIndexChange))
+  yield* index.apply(
+    immediate
+      .values()
+      .filter((each) => toSubject(each).kind !== 'Consumer')
+      .map(toChange),
+  )
+  const moved = yield* index.apply(staged.values().map(toChange))
   return new Map(moved.map((each) => [each.key, each]))
 }
 

@@ -27,6 +27,8 @@ import { resolveContents } from '../admission/phases.ts'
 import { readBody } from './bodies/body.ts'
 import type { GroupFeeds } from './watch/group-feeds.ts'
 import { ALL_GROUPS } from '#shared/base/groups.ts'
+import { parseStatuses } from '#shared/records/outcome.ts'
+import { withStagedResults, withWaitingHint } from './definitions/staged-write.ts'
 import { RULES } from '../admission/rule-list.ts'
 
 /** How long a write that waits for gateways may spend querying other nodes for their gateways. */
@@ -40,6 +42,8 @@ const AUDITED_BYTES_MAX = 64 * 1024
 export type WriteIntent<Body = Readonly<Record<string, unknown>>> = {
   readonly action: WriteRequest['action']
   readonly rollout?: WriteRequest['rollout']
+  /** The rollout rule neither stages nor delays it. */
+  readonly isUrgent?: true
   readonly managed?: WriteRequest['managed']
   readonly message?: string | null | undefined
   readonly ifConfigRevision?: number | null | undefined
@@ -49,7 +53,7 @@ export type WriteIntent<Body = Readonly<Record<string, unknown>>> = {
   readonly reword?: (error: unknown) => unknown
   /** Returns a new intent after a revision conflict. */
   readonly retry?: () => Promise<WriteIntent<Body>>
-  /** The call has already authorized its caller. If omitted, the caller needs the right to write these definitions. */
+  /** The call has already authorized its caller, and is exempt from the rollout rule. If omitted, the caller needs the right to write these definitions. */
   readonly isAllowed?: true
   readonly buildResponse: (
     written: WriteResponse,
@@ -66,7 +70,7 @@ export type WriteHandler<C extends Contract, Body = BodyOf<C>> = (
 type WriteContext = {
   readonly plane: {
     readonly node: Pick<ClusterNode, 'write' | 'waitForRevision'>
-    readonly state: Pick<StateReader, 'revision'>
+    readonly state: Pick<StateReader, 'revision' | 'get' | 'history'>
   }
   readonly forwarder: Pick<ApiContext['forwarder'], 'carryOut'>
   readonly bounds: Pick<ApiContext['bounds'], 'catchUpMs'>
@@ -81,6 +85,8 @@ export type ArrivedWrite = Omit<LeaderCall, 'isRepeatable' | 'local'> & {
     readonly key: string
     readonly author: string | null
     readonly dryRun: boolean
+    readonly rollout?: 'none' | undefined
+    readonly expect?: WriteRequest['expect']
     readonly confirm?: string | undefined
   }
   /** Parses the body. Called at most once, and only on the leader. */
@@ -132,6 +138,8 @@ export async function runWrite<C extends WriteContract>(
       key: headers['Idempotency-Key'] ?? randomUUID(),
       author: headers['Raftway-Author'] ?? null,
       dryRun,
+      rollout: query.rollout,
+      expect: query.expect === undefined ? [] : (parseStatuses(query.expect) ?? []),
       confirm: query.confirm,
     },
     beforeForwarding: () => (dryRun ? undefined : assertCanApply(api)),
@@ -209,7 +217,7 @@ async function submitIntent(
   intent: WriteIntent,
   { options, caller, isForwarded }: Pick<ArrivedWrite, 'options' | 'caller' | 'isForwarded'>,
 ): Promise<ResponseContent> {
-  const { action, rollout, ifConfigRevision = null, isAllowed = false } = intent
+  const { action, ifConfigRevision = null, isAllowed = false } = intent
   const message = intent.message === '' ? null : (intent.message ?? null)
   const { key, dryRun, confirm } = options
   if (!isAllowed) assertMayWriteKinds(caller, collectKinds(action))
@@ -218,24 +226,52 @@ async function submitIntent(
   const { team, kinds } = caller
   const scope = team === undefined || isAllowed ? undefined : { team, kinds }
   const how = { ifConfigRevision, dryRun, confirm, isForwarded, scope }
-  const request = { key, author, origin, message, action, rollout, ...how }
-  let written: WriteResponse
+  const request = {
+    key,
+    author,
+    origin,
+    message,
+    action,
+    ...how,
+    ...choosePace(intent, options, caller),
+  }
+  let written: WriteResponse & { readonly id?: string }
   try {
     const rules = [...RULES, ...(api.services?.findAll('admissionRule') ?? [])]
     const managed = intent.managed ?? (await resolveContents(rules, action, caller))
     written = await api.plane.node.write({ ...request, managed })
-  } catch (error) {
+  } catch (refusal) {
+    const error = dryRun ? refusal : withWaitingHint(refusal, api.plane.state)
     if (intent.retry !== undefined && isRaftwayError(error, 'REVISION_CONFLICT'))
       return submitIntent(api, await intent.retry(), { options, caller, isForwarded })
     if (intent.reword !== undefined) throw intent.reword(error)
     throw intent.hiddenPath === undefined ? error : withoutPath(error, intent.hiddenPath)
   }
-  const { warnings = [] } = written
+  if (!isAllowed && intent.rollout === undefined)
+    written = await withStagedResults(written, api.plane.state)
+  const { id, revision, warnings = [] } = written
   const built = await intent.buildResponse(written)
   const content =
     warnings.length === 0 ? built : { ...built, body: { ...parseMembers(built), warnings } }
+  if (id !== undefined) return { status: 202, revision, body: { ...parseMembers(content), id } }
   // A dry run creates no revision, so the response must not report the one that it would have created.
   return dryRun ? { ...content, revision: api.plane.state.revision } : content
+}
+
+/** The fields of a request that concern rollouts. Throws FORBIDDEN. */
+function choosePace(
+  { rollout, isUrgent, isAllowed }: WriteIntent,
+  { rollout: skipped, expect = [] }: ArrivedWrite['options'],
+  { role }: Caller,
+): Pick<WriteRequest, 'rollout' | 'pace' | 'expect'> {
+  if (skipped && role !== 'admin')
+    throw new RaftwayError(
+      'FORBIDDEN',
+      'Only an admin may skip the steps. Omit `--rollout none` (`rollout=none`).',
+    )
+  if (rollout)
+    return { rollout: { ...rollout, expect: [...new Set([...rollout.expect, ...expect])] } }
+  return isAllowed ? {} : { pace: isUrgent || skipped ? 'urgent' : 'rule', expect }
 }
 
 /** Checks the kinds of a write, which are known only after parsing. Throws FORBIDDEN. */

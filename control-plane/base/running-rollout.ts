@@ -25,3 +25,8 @@ export function underRollout(
 export function rolloutMessage(id: string, event: string, detail: string | null): string {
   return `rollout ${id}: ${event}${detail === null ? '' : `: ${detail}`}`
 }
+
+/** Whether definitions of the kind only record the state of rollouts. */
+export function isRolloutKind(kind: string): boolean {
+  return kind === 'Rollout' || kind === 'StagedChange'
+}

@@ -103,7 +103,11 @@ export class Proposals {
       configAtRollback,
     }
     // A node that has just become leader may have to compile its routing table first.
-    if (!isSmall(request) || this.#proposer.uncompiledCount > SMALL_WRITE_OPERATIONS)
+    if (
+      !isSmall(request) ||
+      this.#proposer.mayStage(request) ||
+      this.#proposer.uncompiledCount > SMALL_WRITE_OPERATIONS
+    )
       return this.#whileBusy(() => this.#submitInSlices(request, context))
     // Small writes are prepared synchronously, so that those that arrive together share a batch.
     const fingerprint = computeFingerprint(request)
@@ -315,8 +319,7 @@ function asRefusal(error: unknown): RaftwayError {
   throw error
 }
 
-function isSmall({ action, rollout }: WriteRequest): boolean {
-  if (rollout !== undefined) return false
+function isSmall({ action }: WriteRequest): boolean {
   if (action.type === 'edit') return true
   if (action.type !== 'operations' || action.operations.length > SMALL_WRITE_OPERATIONS)
     return false

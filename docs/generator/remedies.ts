@@ -49,7 +49,7 @@ export const REMEDIES: Readonly<Record<ErrorCode, string>> = {
   GATEWAY_NOT_CONNECTED:
     'Confirmations and test requests reach a gateway through its watch. Try again when `raftway get gateways` shows it as connected.',
   ROLLOUT_RUNNING:
-    'Wait until the rollout has ended, or end it with `raftway rollout promote` or `abort`. The field `rollout` has its id.',
+    'Wait until the rollout has ended, or end it with `raftway rollout promote` or `abort`. The field `rollout` has its id. With `shouldWait`, Defaults require rollouts, so writers take turns: repeat the write.',
   ROLLOUT_ENDED:
     'To undo a promoted change, use `raftway revert`. To retry a withdrawn one, apply it again.',
   GATEWAY_CONNECTED:

@@ -61,11 +61,13 @@ export class RolloutReporter {
     }
     const { name: id, spec } = rollout
     const currentStep = () => ({ id, step: spec.step, attempt: this.#attempt, apis: spec.apis })
-    if (
-      id !== before?.name ||
-      !before.spec.canaries.some(({ instance }) => instance === canary.instance)
-    )
+    const isChosen = ({ instance }: { readonly instance: string }) => instance === canary.instance
+    const isStable = !spec.canaries.some(isChosen)
+    if (id !== before?.name || !before.spec.canaries.some(isChosen)) {
       this.#restartsBefore = workers.restarts
+      // A gateway that replaces a canary has served the stable config for a part of the step.
+      if (!isStable) this.#attempt++
+    }
     // Starts the step. It never rejects.
     void workers.measure(currentStep())
     proceed()
@@ -78,7 +80,7 @@ export class RolloutReporter {
       if (this.#rollout !== rollout || step.attempt !== this.#attempt || measured === null) return
       // The requests of a suspended canary say nothing about the change.
       if (!canary.isSuspended)
-        this.report = { id, step: step.step, fault: this.#fault(), ...measured }
+        this.report = { id, step: step.step, isStable, fault: this.#fault(), ...measured }
       this.#dependencies.onReport()
     }
     this.#measuring = setInterval(() => void measure(), everyMs).unref()

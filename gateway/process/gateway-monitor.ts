@@ -30,6 +30,8 @@ type MonitorParts = {
 
 /** Checks the counters, plugins, targets and disk of a gateway at intervals, and reports its state to the source of its config. */
 export class GatewayMonitor {
+  /** A reload has started this process. */
+  isReloaded = false
   readonly #parts: MonitorParts
   readonly #failing: FailingTargetWatch
   readonly #pluginLoad = new PluginLoadMeter()
@@ -98,6 +100,7 @@ export class GatewayMonitor {
       ...(this.#pluginLoad.latest.length > 0 && { pluginLoads: this.#pluginLoad.latest }),
       alarms: alarms.list,
       instance: pipeline.canary.instance,
+      ...(this.isReloaded && { isReloaded: true }),
       ...(pipeline.rollout.report && { rollout: pipeline.rollout.report }),
       ...(extensions.length > 0 && { extensions: Object.fromEntries(extensions) }),
       quarantined: pipeline.quarantine.quarantined.slice(0, QUARANTINED_MAX),

@@ -76,6 +76,7 @@ export class Supervisor {
     const { settings, logger, ownPorts, records, affinityKey, pool, pipeline, source } = this.#parts
     try {
       if (inherited !== undefined) checkFixedOptions(settings, inherited)
+      this.#parts.monitor.isReloaded = inherited !== undefined
       const statusPort = inherited?.status.port ?? (await this.#status.listen(settings.status))
       // Before the workers start, because they receive this list at startup.
       ownPorts.push({

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { kindNames, type Kind } from '../definitions/kinds.ts'
 import { type Contract, type Frozen, documentedAs } from './contract.ts'
 import { PAGE_ITEMS_MAX, WAIT_APPLIED_MS_MAX } from '../base/bounds.ts'
+import { COMPARED_STATUSES, parseStatuses } from '../records/outcome.ts'
 import { lazy } from '../base/lazy.ts'
 
 const MESSAGE_CHARS_MAX = 1_024
@@ -58,6 +59,13 @@ export const WRITE_OUTCOME = {
     ),
 }
 
+const rolloutIdSchema = z
+  .string()
+  .optional()
+  .describe(
+    'With status 202: the rollout that the write has started. The change is staged until that is promoted.',
+  )
+
 /** A stored definition of any kind. */
 export const definitionSchema = z.strictObject({
   get kind() {
@@ -70,6 +78,7 @@ export const definitionSchema = z.strictObject({
   spec: z.unknown(),
   revision: revisionSchema,
   createdRevision: revisionSchema,
+  id: rolloutIdSchema,
   ...WRITE_OUTCOME,
 })
 
@@ -100,6 +109,7 @@ export const writtenManySchema = z.strictObject({
   revision: revisionSchema,
   results: z.array(writtenSchema),
   unchanged: z.boolean().describe('Nothing differed, so there is no new revision.'),
+  id: rolloutIdSchema,
   ...WRITE_OUTCOME,
 })
 
@@ -150,6 +160,20 @@ export const WRITE = {
       .max(DIGEST_CHARS_MAX)
       .optional()
       .describe('`confirm` of the error CONFIRMATION_NEEDED that the same write has received.'),
+    rollout: z
+      .enum(['none'])
+      .optional()
+      .describe('Skip the steps that `rollout` in Defaults requires. Only for admins.'),
+    expect: z
+      .string()
+      .refine(
+        (text) => parseStatuses(text) !== null,
+        `must list some of ${COMPARED_STATUSES.join()}`,
+      )
+      .optional()
+      .describe(
+        'If the write starts a rollout: the statuses that it is meant to cause, such as `401,429`.',
+      ),
     // For the last of several transactions: `wait` must cover the groups of the earlier ones too.
     allGroups: z.boolean().default(false).meta({ isInternal: true }),
   },

@@ -318,6 +318,7 @@ export const CONFIG = defineContracts('Config', {
     summary: 'Write many definitions atomically, as one revision',
     body: transactionSchema,
     response: writtenManySchema,
+    otherResponses: { 202: writtenManySchema },
     errors: ['DEFINITION_NOT_FOUND', ...WRITE_ERRORS],
   },
   getConfig: {
@@ -335,6 +336,7 @@ export const CONFIG = defineContracts('Config', {
     summary: 'Replace all definitions atomically: those missing from the body are deleted',
     body: replacementSchema,
     response: writtenManySchema,
+    otherResponses: { 202: writtenManySchema },
   },
   getHistory: {
     route: 'GET /v1/history',

@@ -30,6 +30,7 @@ const deletionSchema = definitionSchema.pick({
   kind: true,
   name: true,
   revision: true,
+  id: true,
   rollout: true,
   warnings: true,
 })
@@ -117,7 +118,7 @@ function writeContracts(kind: Kind, definition: typeof definitionSchema) {
       headers: { ...GUARDS, ...WRITE.headers },
       body: documentedAs(`Put${kind}Body`, z.unknown()),
       response: definition,
-      otherResponses: { 201: definition },
+      otherResponses: { 201: definition, 202: definition },
     },
     patch: {
       ...one,
@@ -129,6 +130,7 @@ function writeContracts(kind: Kind, definition: typeof definitionSchema) {
       headers: { 'If-Match': GUARDS['If-Match'], ...WRITE.headers },
       body: mergePatchSchema,
       response: definition,
+      otherResponses: { 202: definition },
       errors: ['DEFINITION_NOT_FOUND', ...WRITE_ERRORS],
     },
     delete: {
@@ -140,6 +142,7 @@ function writeContracts(kind: Kind, definition: typeof definitionSchema) {
       summary: `Delete one definition of kind ${kind}`,
       headers: { 'If-Match': GUARDS['If-Match'], ...WRITE.headers },
       response: deletionSchema,
+      otherResponses: { 202: deletionSchema },
       errors: ['DEFINITION_NOT_FOUND', ...WRITE_ERRORS],
     },
   } as const satisfies Record<string, Contract>

@@ -15,11 +15,13 @@ const statusSchema = z.strictObject({
 /** A rollout as the admin API shows it. */
 export type RolloutStatus = Frozen<z.output<typeof statusSchema>>
 
+const WRITTEN = writtenManySchema.omit({ id: true }).shape
+
 const ENDING = {
   ...WRITE,
   need: { right: 'write' },
   body: z.strictObject({}),
-  response: statusSchema.extend(writtenManySchema.shape),
+  response: statusSchema.extend(WRITTEN),
   errors: ['DEFINITION_NOT_FOUND', 'ROLLOUT_ENDED', ...WRITE_ERRORS],
 } as const
 
@@ -32,7 +34,7 @@ export const ROLLOUTS = defineContracts('Rollouts', {
     summary:
       'Roll out a transaction in steps. If it has nothing to stage, it is written at once, and the response has no `id`',
     body: transactionSchema.extend(rolloutOptionsSchema.shape),
-    response: statusSchema.partial().extend(writtenManySchema.shape),
+    response: statusSchema.partial().extend(WRITTEN),
     errors: ['DEFINITION_NOT_FOUND', ...WRITE_ERRORS],
   },
   listRollouts: {

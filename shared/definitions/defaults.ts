@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { DEFAULT_CURRENCY } from '../schemas/model-counts.ts'
 import { pluginsSchema } from '../registry/schema.ts'
 import { apiErrorsSchema } from './api-errors.ts'
+import { rolloutRuleSchema } from './rollout.ts'
 import { lazy } from '../base/lazy.ts'
 
 /** The spec of Defaults: settings that apply to every API unless it overrides them. */
@@ -17,6 +18,11 @@ export const defaultsSpecSchema = lazy(() =>
       .optional()
       .describe(
         'How errors of the gateway look to clients of APIs without `errors`, and to those whose request matches no API.',
+      ),
+    rollout: rolloutRuleSchema
+      .optional()
+      .describe(
+        'Turns every write that affects gateways into a rollout. Only an admin may set, change or remove it.',
       ),
     currency: z
       .string()

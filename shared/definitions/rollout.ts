@@ -1,5 +1,6 @@
 import { z } from 'zod'
-import { nameSchema } from '../schemas/common.ts'
+import { groupsSchema, nameSchema } from '../schemas/common.ts'
+import { durationSchema } from '../schemas/duration-schema.ts'
 import { COMPARED_STATUSES } from '../records/outcome.ts'
 
 const STEPS_MAX = 10
@@ -16,7 +17,7 @@ export const rolloutOptionsSchema = z.strictObject({
       (steps) => steps.every((each, at) => each > (steps[at - 1] ?? 0)),
       'must increase, such as 10, 50',
     )
-    .describe('The percentages of the gateways in each group that get the change before all do.'),
+    .describe('The percentages of the affected gateways that get the change before all do.'),
   bakeMs: z
     .int()
     .min(0)
@@ -41,6 +42,19 @@ export const rolloutOptionsSchema = z.strictObject({
 })
 
 export type RolloutOptions = z.output<typeof rolloutOptionsSchema>
+
+/** `rollout` in Defaults. */
+export const rolloutRuleSchema = z.strictObject({
+  steps: rolloutOptionsSchema.shape.steps,
+  bake: durationSchema(0, BAKE_MS_MAX).describe('The shortest duration of each step.'),
+  ifUnknown: z
+    .enum(['wait', 'proceed'])
+    .optional()
+    .describe('What a step does if there are too few requests to judge it. Default wait.'),
+  groups: groupsSchema.optional().describe('The gateway groups that require steps. Omitted: all.'),
+})
+
+export type RolloutRule = z.output<typeof rolloutRuleSchema>
 
 /** The fields of a rollout that the admin API shows. */
 export const shownRolloutSchema = z.strictObject({
@@ -69,6 +83,14 @@ export const rolloutSpecSchema = shownRolloutSchema.extend({
   canaries: z
     .array(z.strictObject({ name: z.string(), instance: z.string() }))
     .describe('The gateway processes that serve the change.'),
+  stopped: z
+    .array(z.string())
+    .optional()
+    .describe('The instances of the canaries that have stopped as planned in this step.'),
+  requiredIn: z
+    .array(z.string())
+    .optional()
+    .describe('The groups of `rollout` in Defaults, if that has started the rollout.'),
   apis: z
     .array(z.string())
     .nullable()

@@ -194,11 +194,15 @@ export const gatewayReportSchema = z.strictObject({
   installation: installationSchema.optional(),
   /** Identifies the process, and sorts by its start. Rollouts choose their canaries by it. */
   instance: z.string().max(32).optional(),
+  /** A reload has started this process, so the previous one did not crash. */
+  isReloaded: z.boolean().optional(),
   /** The traffic during a step of a rollout. `fault`: why the gateway cannot serve the change. */
   rollout: z
     .strictObject({
       id: z.string().max(64),
       step: z.int().min(0),
+      /** It was not a canary when it measured this. */
+      isStable: z.boolean().optional(),
       fault: z.string().max(4_096).nullable(),
       now: trafficSchema,
       past: trafficSchema,

@@ -31,3 +31,10 @@ export const COMPARED_STATUSES = [
   ...(['RESOURCE_EXHAUSTED', 'FAILED_PRECONDITION', 'ABORTED', 'OUT_OF_RANGE'] as const),
   ...(['UNIMPLEMENTED', 'UNAUTHENTICATED'] as const),
 ] as const
+
+/** Parses a list such as `401,NOT_FOUND`. Returns null if an item is not in COMPARED_STATUSES. */
+export function parseStatuses(text: string): (typeof COMPARED_STATUSES)[number][] | null {
+  const names = new Set(text.split(',').map((each) => each.trim().toUpperCase()))
+  const statuses = COMPARED_STATUSES.filter((each) => names.has(String(each)))
+  return statuses.length === names.size ? statuses : null
+}

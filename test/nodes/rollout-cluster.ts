@@ -11,9 +11,9 @@ import { SEAL_KEYS } from './watched-node.ts'
 
 const HOUR_MS = 3_600_000
 
-/** Starts a node and a target for one test. */
-export async function start() {
-  const cluster = await startCluster(1, { auth: 'on', sealKeys: SEAL_KEYS })
+/** Starts nodes and a target for one test. */
+export async function start(nodes = 1) {
+  const cluster = await startCluster(nodes, { auth: 'on', sealKeys: SEAL_KEYS })
   const target = await startTarget((request, response) =>
     response.end(`${request.url} ${String(request.headers['x-key'] ?? '')}`.trim()),
   )
@@ -88,6 +88,15 @@ export async function start() {
         stop: () => (running.delete(gateway), gateway.stop()),
       }
     },
+  }
+}
+
+/** Defaults that require rollouts. Without `bake`, they stay at their first step. */
+export function rule(options: object = {}, more: object = {}) {
+  return {
+    kind: 'Defaults',
+    name: 'default',
+    spec: { rollout: { steps: [50], bake: '1h', ...options }, ...more },
   }
 }
 

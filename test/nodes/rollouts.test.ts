@@ -94,7 +94,7 @@ test('writes that would change or break a staged change get 409, and others go o
   await put(api('other'))
 })
 
-test('a canary that restarts serves the stable side with later revocations, and halts the rollout', async () => {
+test('a canary that restarts serves the stable side with later revocations, and is replaced', async () => {
   const { api, put, gateway, stage, admin, settle, statusOf } = await start()
   const plugins = { 'test-key': {} }
   const other = 'the-key-of-bob-0123456789'
@@ -109,15 +109,20 @@ test('a canary that restarts serves the stable side with later revocations, and 
   const alone = await gateway('a', { dataDir: canary.dataDir, control: 'http://127.0.0.1:9' })
   expect(await alone.get({ 'x-api-key': KEY })).toBe('/old/')
   expect(await alone.get({ 'x-api-key': other })).toBe(401)
+  const next = await gateway('b')
+  await expect.poll(() => next.get({ 'x-api-key': KEY })).toBe('/new/')
+  await next.stop()
   await until('the halt', async () => (await statusOf(id)).state === 'halted')
-  expect((await statusOf(id)).reason).toBe('gateway a has stopped')
+  expect((await statusOf(id)).reason).toBe(
+    '2 canaries have stopped in one step: gateway b has stopped (gateway token: fleet)',
+  )
 })
 
-test('each affected group has a canary, and an API that moves leaves one and reaches the other', async () => {
+test('an API that moves leaves one group and reaches the other', async () => {
   const { api, put, gateway, stage, statusOf, admin } = await start()
   await put(api('old', { groups: ['a'] }), api('c', { groups: ['c'] }, 'other'))
   const fleet = await Promise.all(['a', 'b', 'c'].map((group) => gateway(group, { group })))
-  const id = await stage([api('new', { groups: ['b'] })], 10)
+  const id = await stage([api('new', { groups: ['b'] })], 100)
   expect(await statusOf(id)).toMatchObject({ groups: ['a', 'b'], canaries: ['a', 'b'] })
   const served = () => Promise.all(fleet.map((each) => each.get()))
   expect(await served()).toEqual([404, '/new/', '/c/'])

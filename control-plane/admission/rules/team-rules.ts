@@ -307,6 +307,8 @@ function warningText({ definition, count }: Referrer, violations: readonly Viola
 
 /** Throws INVALID_REQUEST for a rollout that changes who owns or may use something. */
 export function refuseStagedOwnership({ request, changes }: ProposedWrite): readonly Finding[] {
+  // The rollout rule writes such changes at once, and stages the rest.
+  if (request.rollout?.requiredIn !== undefined) return []
   const change = request.rollout === undefined ? undefined : changes.find(changesOwnership)
   if (change === undefined) return []
   const what =

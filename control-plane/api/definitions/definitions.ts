@@ -26,6 +26,7 @@ import { sliced } from '#shared/process/slices.ts'
 import { lazy } from '#shared/base/lazy.ts'
 import { invalidParameter } from '../input.ts'
 import type { OperationResult } from '../../ports.ts'
+import { stagedDefinition } from '../../admission/overlay.ts'
 import { withOwner } from '../../admission/expand.ts'
 
 /** One of the concurrent writes to a definition succeeds in each round, so this many clients can patch it at once. */
@@ -355,7 +356,7 @@ async function createdAt(api: ApiContext, result: OperationResult): Promise<numb
   return (await findWritten(api, result))?.value.createdRevision ?? revision
 }
 
-/** The version of a definition that a write stored. Null if the history no longer has it. */
+/** The version of a definition that a write stored or staged. Null if the history no longer has it. */
 async function findWritten(
   { plane: { state } }: ApiContext,
   { revision, kind, name }: OperationResult,
@@ -365,7 +366,12 @@ async function findWritten(
   if (revision <= state.compactedRevision) return null
   const [record] = await state.history({ after: revision - 1, upTo: revision, limit: 1 })
   const after = record?.changes.find((each) => each.kind === kind && each.name === name)?.after
-  return after ? StoredDefinition.written(toDefinitionInput(after), after) : null
+  if (after) return StoredDefinition.written(toDefinitionInput(after), after)
+  const staged = record?.changes
+    .flatMap((each) => (each.after ? stagedDefinition(each.after) : []))
+    .find((each) => each.kind === kind && each.name === name)
+  const createdRevision = current?.value.createdRevision ?? revision
+  return staged ? StoredDefinition.written(staged, { revision, createdRevision }) : null
 }
 
 function matchesTag(header: string | undefined, tag: string): boolean {

@@ -34,6 +34,7 @@ const handleRollback: WriteHandler<typeof CONFIG.rollBack> = async (
   // Computed before the write: afterwards, no error may hide that the write succeeded.
   const expected = hasAccess && !dryRun ? null : await expectedBy(api, revision)
   return {
+    isUrgent: true,
     action: { type: 'rollback', revision, ...(hasAccess ? { access: true } : {}) },
     message,
     ifConfigRevision,

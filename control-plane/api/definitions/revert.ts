@@ -9,7 +9,7 @@ import {
   type Definition,
 } from '#shared/definitions/kinds.ts'
 import { isRaftwayError, RaftwayError } from '#shared/base/errors.ts'
-import { underRollout } from '../../base/running-rollout.ts'
+import { isRolloutKind, underRollout } from '../../base/running-rollout.ts'
 import type { HistoryChange, Operation } from '../../ports.ts'
 import type { ApiContext } from '../context.ts'
 import { manyWritten, type WriteHandler } from '../write.ts'
@@ -43,6 +43,7 @@ export const handleRevert: WriteHandler<typeof CONFIG.revert> = async ({ api, re
   return {
     action: { type: 'operations', operations: steps.map(({ step }) => step) },
     message: body.message,
+    isUrgent: true,
     reword: (error) =>
       reworded(
         error,
@@ -110,7 +111,11 @@ async function combinedChanges(
 ): Promise<readonly RevertedChange[]> {
   const changes = new Map<string, RevertedChange>()
   for (const revision of [...revisions].toSorted((a, b) => a - b)) {
-    for (const change of await readChanges(api, revision)) {
+    const all = await readChanges(api, revision)
+    const isOwn = all.some((change) => isSeen(change, sees))
+    for (const change of all) {
+      // The write may have halted the rollout of another team, which is not undone.
+      if (isOwn && isRolloutKind(change.kind)) continue
       assertSeen(change, revision, sees)
       if (change.before === null && change.after === null) continue
       const key = definitionKey(change.kind, change.name)
@@ -138,9 +143,13 @@ async function readChanges(
   throw new RaftwayError('REVISION_NOT_FOUND', `There is no revision ${revision} to revert.`)
 }
 
+function isSeen({ before, after }: HistoryChange, sees: Sees): boolean {
+  return [before, after].every((each) => each === null || sees(each))
+}
+
 /** Throws FORBIDDEN without a name. Later checks would reveal the names of other teams' definitions. */
-function assertSeen({ before, after }: HistoryChange, revision: number, sees: Sees): void {
-  if ([before, after].every((each) => each === null || sees(each))) return
+function assertSeen(change: HistoryChange, revision: number, sees: Sees): void {
+  if (isSeen(change, sees)) return
   const detail = `Revision ${revision} changed definitions that this token may not see.`
   throw new RaftwayError('FORBIDDEN', detail)
 }

@@ -2,7 +2,7 @@ import { ROLLOUTS, type RolloutStatus } from '#shared/api/rollouts.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { RaftwayError } from '#shared/base/errors.ts'
 import { callerName } from '../../access/caller.ts'
-import { rolloutMessage } from '../../base/running-rollout.ts'
+import { isRolloutKind, rolloutMessage } from '../../base/running-rollout.ts'
 import { decideProgress, type RolloutDefinition } from '../../fleet/rollouts/progress.ts'
 import type { WriteResponse } from '../../ports.ts'
 import { localCall, rawCall, type Call, type IncomingCall } from '../calls.ts'
@@ -79,7 +79,7 @@ function buildResponse(
   const body = {
     ...(rollout?.kind === 'Rollout' && buildStatus(api, rollout)),
     revision,
-    results: results.filter(({ kind }) => kind !== 'Rollout' && kind !== 'StagedChange'),
+    results: results.filter(({ kind }) => !isRolloutKind(kind)),
     unchanged,
   }
   return { status: 200, revision, body }
@@ -100,6 +100,8 @@ function buildStatus(api: ApiContext, rollout: RolloutDefinition): RolloutStatus
     apis: _apis,
     isNew: _isNew,
     needs: _needs,
+    stopped: _stopped,
+    requiredIn: _requiredIn,
     ...shown
   } = rollout.spec
   const isRunning = shown.state === 'running'

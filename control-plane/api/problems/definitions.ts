@@ -12,12 +12,15 @@ import { listCertificates, listSecrets } from '../definitions/certificate-status
 import { seenBy, type Sees } from '../definitions/shown.ts'
 import type { RequestHead } from '../request-head.ts'
 import { formatKey, RELATED_MAX, type Check, type Finding, type Installation } from './check.ts'
+import { findRolloutRule } from '../../admission/rollout-rule.ts'
 import { toTeamConfig } from '../../base/team-config.ts'
 import { findBlocking } from '#shared/routing/teams/violations.ts'
 import { describeViolation } from '#shared/routing/teams/served-version.ts'
 
 const DAY_MS = 86_400_000
 const TOKEN_EXPIRING_MS = 14 * DAY_MS
+/** From this many gateways on, a fleet should require rollouts. */
+const RULE_GATEWAYS_MIN = 10
 const HALTED_SHOWN_MS = 3_600_000
 
 /** Beyond this many definitions, a scan is reused after a write: for a millisecond per further definition, up to REUSE_MS_MAX. */
@@ -42,6 +45,7 @@ export const DEFINITION_CHECKS: readonly Check[] = [
   checkServed,
   checkTokens,
   checkRollouts,
+  checkRolloutRule,
 ]
 
 /** Reads the definitions that the caller may see. The console asks every few seconds, and there may be a million, so this is cached. */
@@ -217,5 +221,18 @@ function* checkRollouts({ api, request }: Installation): Generator<Finding> {
   } else if (spec.state === 'halted' && api.clock.now() - spec.startedAtMs < HALTED_SHOWN_MS) {
     const message = `Rollout ${name} was halted: ${spec.reason}`
     yield { code: 'ROLLOUT_HALTED', severity: 'warning', ...common, message }
+  }
+}
+
+function* checkRolloutRule({ api, request, gateways }: Installation): Generator<Finding> {
+  const count = gateways.filter(({ connected }) => connected).length
+  if (count < RULE_GATEWAYS_MIN || findRolloutRule(api.plane.state) !== undefined) return
+  if (!seenBy(api, request)({ kind: 'Defaults' })) return
+  yield {
+    code: 'NO_ROLLOUT_RULE',
+    severity: 'warning',
+    subject: 'Defaults/default',
+    message: `A wrong change can reach all ${count} gateways at once.`,
+    remedy: 'Require steps in Defaults, such as `rollout: { steps: [10, 50], bake: 30s }`.',
   }
 }

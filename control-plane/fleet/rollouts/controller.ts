@@ -6,7 +6,13 @@ import type { Clock } from '../../base/clock.ts'
 import type { ControlPlane, GatewayStatus, WriteRequest } from '../../ports.ts'
 import { authorFault } from '../../base/rollout-author.ts'
 import { rolloutMessage, runningRollout } from '../../base/running-rollout.ts'
-import { isFleetComplete, nextStep, decideProgress, type RolloutDefinition } from './progress.ts'
+import {
+  isFleetComplete,
+  nextStep,
+  replaceCanaries,
+  decideProgress,
+  type RolloutDefinition,
+} from './progress.ts'
 
 const POLL_MS = 250
 /** How long a canary may be disconnected before its rollout halts. @limit Rollouts */
@@ -75,16 +81,17 @@ export class RolloutController {
     const { type, reason } = decideProgress(rollout, statuses)
     if (type !== 'absent' && isFleetComplete(rollout.spec, statuses)) this.#complete.add(id)
     const isReturning = !this.#complete.has(id) && this.#polls * POLL_MS < FLEET_RETURN_MS_MAX
-    if (isReturning && type !== 'halt') return
+    if (isReturning && type !== 'halt' && type !== 'replace') return
     const polls = type === 'absent' ? (this.#absences.get(id) ?? 0) + 1 : 0
     this.#absences.set(id, polls)
     const patienceMs = CANARY_ABSENT_MS_MAX + reconnectSpreadMs(rollout.spec.gateways)
     if (type === 'halt' || polls * POLL_MS > patienceMs) return this.#end(rollout, 'halted', reason)
-    if (type !== 'advance') return
-    const spec = nextStep(rollout, statuses)
+    if (type !== 'advance' && type !== 'replace') return
+    const spec = (type === 'advance' ? nextStep : replaceCanaries)(rollout, statuses)
     if (spec === null) return this.#promote(rollout, reason)
     // After a restart of the whole cluster, the gateways may not have connected yet.
-    if (spec.gateways === 0 && spec.groups.length > 0 && this.#polls * POLL_MS < patienceMs) return
+    const isUntested = type === 'advance' && spec.gateways === 0 && spec.groups.length > 0
+    if (isUntested && this.#polls * POLL_MS < patienceMs) return
     const { step, canaries, gateways } = spec
     const message = rolloutMessage(id, `step ${step}`, `${canaries.length} of ${gateways} gateways`)
     await this.#write(rollout, message, {
@@ -106,7 +113,7 @@ export class RolloutController {
     try {
       await this.#end(rollout, 'promoted', reason)
     } catch (error) {
-      if (!isRaftwayError(error, 'INVALID_DEFINITION') && !isRaftwayError(error, 'FORBIDDEN'))
+      if (!isRaftwayError(error, 'INVALID_DEFINITION', 'FORBIDDEN', 'DEFINITION_NOT_FOUND'))
         throw error
       const { path, message } = error.issues[0] ?? { path: '', message: error.message }
       await this.#end(rollout, 'halted', `the change is no longer valid: ${path} ${message}`)

@@ -7,6 +7,7 @@ import {
 } from '#shared/protocols/rollout-protocol.ts'
 import type { RolloutSpec } from '#shared/definitions/rollout.ts'
 import { COMPARED_STATUSES } from '#shared/records/outcome.ts'
+import { listSome } from '#shared/text/phrases.ts'
 
 /** Requests that the canaries must have served before a step can pass. @limit Rollouts */
 const ROLLOUT_REQUESTS_MIN = 50
@@ -28,18 +29,26 @@ const FAILURES_DOUBTFUL = 3
 /** A request is slow if it takes twice as long as the reference's 90th percentile, and this much longer. */
 const SLOWER_MS_MIN = 20
 const SLOW_GROWTH_MIN = 0.2
+/** A busy machine slows a gateway down for moments, so latency halts a step only after this time. @limit Rollouts */
+const ROLLOUT_LATENCY_MS_MIN = 10_000
 /** Traffic comes in bursts, so its volume is compared only after this time, or at the end of a shorter step. */
 const VOLUME_MS_MIN = 10_000
+
+/** The traffic of a gateway, and the name of the token that has reported it. */
+type Reported = MeasuredTraffic & { readonly token?: string | null | undefined }
 
 /** The gateways of one group that serve the change, and those that do not. */
 export type RolloutCohorts = {
   readonly group: string
-  readonly canaries: readonly MeasuredTraffic[]
-  readonly others: readonly MeasuredTraffic[]
+  readonly canaries: readonly Reported[]
+  readonly others: readonly Reported[]
 }
 
-/** `unknown`: the requests so far show neither. */
-export type Verdict = { readonly type: 'worse' | 'unknown' | 'same'; readonly reason: string }
+/** `unknown`: the requests so far show neither. `suspect`: the same, but something is wrong, so the step must not proceed. */
+export type Verdict = {
+  readonly type: 'worse' | 'suspect' | 'unknown' | 'same'
+  readonly reason: string
+}
 
 type Rules = Pick<RolloutSpec, 'expect' | 'bakeMs' | 'isNew'>
 type Scope = 'all' | 'affected'
@@ -52,6 +61,7 @@ type Comparison = {
   readonly reference: Share
   readonly where: string
   readonly growthMin: number
+  readonly isLatency?: true
 }
 
 /**
@@ -74,13 +84,30 @@ export function evaluateStep(groups: readonly RolloutCohorts[], rules: Rules): V
   const findings = groups.flatMap((cohorts) => {
     const finding = findRegression(cohorts, rules, scope, allowance)
     const place = groups.length === 1 ? '' : ` in the group ${cohorts.group}`
-    return finding === null ? [] : [{ ...finding, reason: finding.reason + place }]
+    if (finding === null) return []
+    const source = finding.type === 'unknown' ? '' : nameTokens(rankReporters(cohorts))
+    return [{ ...finding, reason: finding.reason + place + source }]
   })
-  const worst = findings.find(({ type }) => type === 'worse') ?? findings.at(-1)
+  const worst =
+    findings.find(({ type }) => type === 'worse') ??
+    findings.find(({ type }) => type === 'suspect') ??
+    findings.at(-1)
   return worst ?? checkSampleSize(groups, rules, scope)
 }
 
-/** Returns `worse` if the canaries of a group are certainly worse, `unknown` if they may be, and otherwise null. */
+/** The end of a reason that rests on the reports of gateways. They can be forged, so an operator must know which token to revoke. */
+export function nameTokens(gateways: readonly Pick<Reported, 'token'>[]): string {
+  const tokens = new Set(gateways.flatMap(({ token }) => token ?? []))
+  return tokens.size === 0 ? '' : ` (gateway token: ${listSome([...tokens])})`
+}
+
+/** The gateways with the most failures come first. */
+function rankReporters({ canaries, others }: RolloutCohorts): readonly Reported[] {
+  const failures = ({ now }: Reported): number => failureRate(now.all) * countRequests(now.all)
+  return [...canaries, ...others].sort((a, b) => failures(b) - failures(a))
+}
+
+/** Returns `worse` if the canaries of a group are certainly worse, `suspect` or `unknown` if they may be, and otherwise null. */
 function findRegression(
   cohorts: RolloutCohorts,
   rules: Rules,
@@ -93,11 +120,38 @@ function findRegression(
   const reaches = (g: number) => (each: Comparison) =>
     gStatistic(each.canary, each.reference) - allowance >= g
   const certain = large.find(reaches(G_CERTAIN))
+  if (certain?.isLatency && sumPeriod(cohorts.canaries, 'now').ms < ROLLOUT_LATENCY_MS_MIN)
+    return { type: 'suspect', reason: `not conclusive yet: ${formatComparison(certain)}` }
   if (certain !== undefined) return { type: 'worse', reason: formatComparison(certain) }
+  const shared = findSharedFailures(cohorts, rules).find(reaches(G_CERTAIN))
+  if (shared !== undefined)
+    return {
+      type: 'suspect',
+      reason: `both sides got worse: ${formatComparison(shared, 'without the change')}`,
+    }
   const failures = [scope, 'all' as const].flatMap((each) => compareFailures(cohorts, each, rules))
   const doubtful = failures.find(hasGrownFar) ?? large.findLast(reaches(G_DOUBTFUL))
   if (doubtful === undefined) return null
   return { type: 'unknown', reason: `not conclusive yet: ${formatComparison(doubtful)}` }
+}
+
+/** Compares the other gateways with their own past. A failure that the canaries do not share is one that the change repairs. */
+function findSharedFailures(
+  { group, canaries, others }: RolloutCohorts,
+  rules: Rules,
+): Comparison[] {
+  return (['affected', 'all'] as const).flatMap((scope) => {
+    const withPast = (side: readonly Reported[]) =>
+      compareFailures({ group, canaries: side, others: [] }, scope, rules)
+    const ofCanaries = withPast(canaries)
+    return withPast(others).filter(
+      (each) =>
+        hasGrownFar(each) &&
+        ofCanaries.some(
+          ({ what, canary }) => what === each.what && hasGrownFar({ ...each, canary }),
+        ),
+    )
+  })
 }
 
 /** No regression was found. Returns `same` if there were enough requests to find one. */
@@ -124,8 +178,8 @@ function hasGrownFar({ canary, reference }: Comparison): boolean {
 function buildComparisons(cohorts: RolloutCohorts, rules: Rules): readonly Comparison[] {
   const scopes = ['affected', 'all'] as const
   const others = [
-    ...scopes.map((scope) => compareLatency(cohorts, scope)),
     ...detectVanishedTraffic(cohorts, rules),
+    ...scopes.map((scope) => compareLatency(cohorts, scope)),
   ]
   return [
     ...scopes.flatMap((scope) => compareFailures(cohorts, scope, rules)),
@@ -186,6 +240,7 @@ function compareLatency(cohorts: RolloutCohorts, scope: Scope): Comparison {
     reference: { count: Math.min(of, count + repaired), of },
     where: repaired === 0 ? where : `${where}, counting the failures that the change repairs`,
     growthMin: SLOW_GROWTH_MIN,
+    isLatency: true,
   }
 }
 
@@ -263,10 +318,13 @@ function gStatistic(a: Share, b: Share): number {
   )
 }
 
-function formatComparison({ what, canary, reference, where }: Comparison): string {
+function formatComparison(
+  { what, canary, reference, where }: Comparison,
+  side = 'with the change',
+): string {
   const percent = (share: Share): string => `${Number((100 * computeRate(share)).toPrecision(3))} %`
   const usual = reference.of === 0 ? 'no request to compare with' : `${percent(reference)} ${where}`
-  return `${canary.count} of ${canary.of} requests ${what}: ${percent(canary)} with the change, ${usual}`
+  return `${canary.count} of ${canary.of} requests ${what}: ${percent(canary)} ${side}, ${usual}`
 }
 
 function sumPeriod(gateways: readonly MeasuredTraffic[], period: keyof MeasuredTraffic): Traffic {

@@ -31,9 +31,8 @@ test('apply promotes a harmless change and halts a bad one, and Webhooks hear ea
   const bad = await run('apply -f - --rollout 25,50 --wait', [
     api('typo', { hosts: ['typo.test'] }),
   ])
-  // If the canary reports before the others do, it is compared with its own earlier traffic.
   expect(bad.said).toMatch(
-    /is halted: \d+ of \d+ requests got 404: .* with the change, 0 % (without|before) it/,
+    /is halted: \d+ of \d+ requests got 404: .* with the change, 0 % without it/,
   )
   expect(bad.exit).toBe(1)
   expect(new Set(await answers(fleet))).toEqual(new Set(['/new/']))

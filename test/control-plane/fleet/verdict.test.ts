@@ -132,7 +132,19 @@ test.each<[string, Partial<Plan>, Verdict['type'], string]>([
     'worse',
     'got 429',
   ],
-  ['an outage on both sides passes', { changed: OUTAGE, stable: OUTAGE }, 'same', ''],
+  [
+    'an older outage on both sides passes',
+    { changed: OUTAGE, stable: OUTAGE, past: OUTAGE },
+    'same',
+    '',
+  ],
+  [
+    'a new outage on both sides never passes',
+    { changed: OUTAGE, stable: OUTAGE },
+    'suspect',
+    'both sides got worse',
+  ],
+  ['the repair of a new outage passes', { stable: OUTAGE }, 'same', ''],
   ['requests that stop arriving halt', { changed: () => null }, 'worse', 'completed 0 requests'],
   [
     'silence on both sides is unknown',
@@ -171,6 +183,24 @@ test('failures never pass for lack of a reference, or because another group is b
   const quiet = (pastMs: number) => alone('quiet', () => ['orders', 502, 1], 2, pastMs)
   expect(evaluateStep([busy, quiet(0)], rules).type).toBe('unknown')
   expect(evaluateStep([busy, quiet(5_000)], rules).type).toBe('worse')
+})
+
+test.each<[string, Behaviour, Verdict['type']]>([
+  ['passes if it recovers', STEADY, 'same'],
+  ['halts after 10 seconds', () => ['orders', 200, 300], 'worse'],
+])('a slow canary %s', (_name, later, type) => {
+  const gateway = new ModelGateway(new Random(1), 100)
+  const judge = () =>
+    evaluateStep([{ group: 'a', canaries: [gateway.measure('1', 1)], others: [] }], {
+      expect: [],
+      bakeMs: 0,
+      isNew: false,
+    }).type
+  judge()
+  gateway.serve(() => ['orders', 200, 300], 500)
+  expect(judge()).toBe('suspect')
+  gateway.serve(later, 9_500)
+  expect(judge()).toBe(type)
 })
 
 function measure(failures: number, requests: number): MeasuredTraffic {

@@ -33,5 +33,13 @@ test('the overview follows rollouts, and aborts or promotes them', needs('chromi
     await panel.getByText(`${state} by`).waitFor()
     expect((await call(`${api}/v1/apis/shop`)).status).toBe(status)
   }
+  await call(`${api}/v1/defaults/default`, 'PUT', {
+    spec: { rollout: { steps: [50], bake: '1h' } },
+  })
+  await page.goto(`${api}/console/#/apis/shop`)
+  await page.getByRole('button', { name: 'Delete' }).click()
+  await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click()
+  await page.getByText(/^Rollout \d+ has started/).waitFor()
+  await panel.getByRole('button', { name: 'Abort' }).waitFor()
   expect(errors).toEqual([])
 })

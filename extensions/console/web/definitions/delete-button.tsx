@@ -7,6 +7,7 @@ import { Confirm } from '../components/dialog.tsx'
 import { toast } from '../components/toast.tsx'
 import { call } from '../shell/api.ts'
 import { announce } from '../shell/live.ts'
+import { go } from '../shell/router.ts'
 import { useMayEdit } from './managed.tsx'
 
 export type DeleteButtonProps = {
@@ -24,7 +25,11 @@ export function DeleteButton({ kind, name, children, onDeleted }: DeleteButtonPr
   if (!mayWrite) return null
   const remove = async (): Promise<void> => {
     const path = `v1/${kindSpecs()[kind].plural}/${encodeURIComponent(name)}`
-    const { revision } = await call<ResponseOf<DefinitionContracts['delete']>>(`DELETE ${path}`)
+    const { id, revision } = await call<ResponseOf<DefinitionContracts['delete']>>(`DELETE ${path}`)
+    if (id !== undefined) {
+      toast(`Rollout ${id} has started. ${name} is deleted in steps.`)
+      return go([])
+    }
     announce({ revision, changes: [{ kind, name }] })
     toast(`${name} was deleted. You can restore it from the history.`)
     onDeleted()

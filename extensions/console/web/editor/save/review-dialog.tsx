@@ -8,6 +8,7 @@ import { TextField } from '../../components/field.tsx'
 import { Problem } from '../../components/notice.tsx'
 import { ApiError } from '../../shell/api.ts'
 import { Panels } from '../../shell/extensions.tsx'
+import { go } from '../../shell/router.ts'
 import { RolloutNotice } from './rollout-notice.tsx'
 import { saveDefinition, tryWrite, type StoredDefinition } from './write.ts'
 
@@ -50,8 +51,10 @@ export function ReviewDialog(props: ReviewDialogProps) {
     setStep({ type: 'saving' })
     try {
       const written = await saveDefinition(value, { ifRevision, message, others })
-      if ((written.rollout?.behind.length ?? 0) === 0) onSaved(written)
+      if (written.id !== undefined || (written.rollout?.behind.length ?? 0) === 0) onSaved(written)
       else setStep({ type: 'behind', written })
+      // The overview shows the rollout. Other pages show the stable config, which lacks the change.
+      if (written.id !== undefined) go([])
     } catch (error) {
       refuse(error)
     }

@@ -45,7 +45,8 @@ export function savedText({ warnings: [warning] = [], ...written }: WrittenMany)
     : `${propagationText(written)} ${warning}.`
 }
 
-function propagationText({ revision, rollout }: WrittenMany): string {
+function propagationText({ id, revision, rollout }: WrittenMany): string {
+  if (id !== undefined) return `Rollout ${id} has started. The change takes effect in steps.`
   const saved = `Saved as revision ${revision}.`
   const { gateways: count = 0, applied = 0, behind = [] } = rollout ?? {}
   if (behind.length > 0) return `${saved} ${applied} of ${count} gateways serve it so far.`

@@ -73,7 +73,8 @@ export async function writeAndWait<C extends WriteContract>(
   const { followRollout } = await import('./follow-rollout.ts')
   const ended = await followRollout(context, id)
   const rollout = await awaitGateways(context, ended, args)
-  if (ended.state === 'promoted') return { ...response, revision: ended.revision, rollout }
+  if (ended.state === 'promoted')
+    return Object.assign({}, response, { revision: ended.revision, rollout })
   throw new CommandFailure(
     EXIT.error,
     'the staged change was not applied. If it is meant to cause a status, name that as in --expect 404',

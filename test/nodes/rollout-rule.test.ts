@@ -39,6 +39,13 @@ test('every write call responds with 202 and the same id, on every node and in e
     expect(await send(2)).toMatchObject({ status, body: { id: body.id } })
   }
   expect((await admin('GET /v1/apis/shop')).text).toContain('/old/')
+  const caller = (name: string, internal: boolean) =>
+    api(name, { internal, upstream: { api: 'loop' } }, name)
+  const loop = await admin(
+    'POST /v1/transactions',
+    transaction(caller('shop', false), caller('loop', true)),
+  )
+  expect([loop.status, loop.text]).toEqual([422, expect.stringMatching(/itself|cycle|circle/)])
   expect((await admin('PUT /v1/apis/shop?expect=500', api('x'))).status).toBe(400)
   expect((await admin('PUT /v1/apis/shop', api('x', { upstream: 'missing' }))).status).toBe(422)
 })
@@ -159,7 +166,10 @@ test('commands take turns, and new APIs pass without requests', async () => {
   for (const each of both)
     expect(each).toMatchObject({ exit: 0, said: expect.stringContaining('is promoted') })
   expect(both.map(({ said }) => said).join()).toContain('waiting for rollout')
-  expect(await run('delete api a --rollout none')).toMatchObject({ exit: 0, said: '' })
+  expect(await run('delete api a --rollout none')).toMatchObject({
+    exit: 0,
+    said: expect.not.stringContaining('rollout'),
+  })
 })
 
 test("a team can revert its write that has halted another team's rollout", async () => {

@@ -18,7 +18,7 @@ const upstream = (spec: object) => ({ kind: 'Upstream', name: 'shared', spec })
 test.each([
   [
     'ip-allow in Defaults shuts everyone out',
-    rule(STEPS, { plugins: { 'ip-allow': { allow: ['192.0.2.0/24'] } } }),
+    rule(STEPS, { plugins: { 'ip-allow': { networks: ['192.0.2.0/24'] } } }),
   ],
   ['a Plan omits the API', plan('other')],
   ['a shared Upstream has a wrong port', upstream({ targets: [{ url: 'http://127.0.0.1:9' }] })],

@@ -20,7 +20,7 @@ test.each(['TIMEOUT', 'STOPPING'] as const)(
   async (code) => {
     const api = {
       plane: {
-        state: { revision: 6 },
+        state: { revision: 6, get: () => undefined, history: () => Promise.resolve([]) },
         node: {
           write: () => Promise.reject(new Error('this node does not lead')),
           waitForRevision: () => Promise.reject(new RaftwayError(code, 'why it is not here')),

@@ -20,6 +20,7 @@ const OTHER: Required<GatewayReport> = {
   labels: { zone: 'a' },
   http: 'gw:80',
   installation: 'c0ffee',
+  isReloaded: true,
   instance: 'x4Tq9b2k',
   rollout: { id: '12', step: 1, fault: null, now: sumTraffic([]), past: sumTraffic([]) },
   failing: [{ upstream: 'Api/pets', url: 'http://pets', reason: 'down' }],

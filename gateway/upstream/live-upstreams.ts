@@ -10,6 +10,7 @@ import { Discovery } from './discovery/discovery.ts'
 import type { Endpoint } from './discovery/known-endpoints.ts'
 import type { TargetSources } from './discovery/target-source.ts'
 import { ActiveChecks, probeKey, type Probe } from './health/health-checks.ts'
+import { PollingBudget } from './polling-budget.ts'
 import { findPredecessors } from './predecessors.ts'
 import { hashText } from './balance.ts'
 import { Breaker } from './breaker.ts'
@@ -106,6 +107,7 @@ export class LiveUpstreams {
   readonly #retired = new WeakMap<UpstreamSpec, LiveUpstream>()
   /** The newest version that has used each discovery. */
   readonly #owners = new WeakMap<Discovery, LiveUpstream>()
+  readonly #polling = new PollingBudget()
   #openApi: OpenApi | null = null
 
   constructor(connections: UpstreamConnections, dependencies: LiveDependencies) {
@@ -216,8 +218,10 @@ export class LiveUpstreams {
   ): void {
     // A request that cannot be sent says nothing about the target.
     if (code === 'BAD_REQUEST' || from === null) return
-    if (code === 'UPSTREAM_UNREACHABLE' || reason === TIMED_OUT.connect) discovery?.refresh()
     const { state, target } = from
+    const isUnreachable = code === 'UPSTREAM_UNREACHABLE' || reason === TIMED_OUT.connect
+    if (isUnreachable || !state.isUp) discovery?.noteDown(target)
+    if (isUnreachable) discovery?.refresh()
     const nowMs = this.#dependencies.now()
     state.lastFailure = { epochMs: Date.now(), reason }
     if (code === 'UPSTREAM_BAD_RESPONSE') state.badResponse = { atMs: nowMs, reason }
@@ -325,6 +329,7 @@ export class LiveUpstreams {
   #createChecks(): ActiveChecks<LiveUpstream> {
     return new ActiveChecks({
       ...this.#dependencies,
+      budget: this.#polling,
       onFailure: (live, target, reason) =>
         this.noteFailure(live, target, { detail: `the health check failed: ${reason}` }),
     })
@@ -344,7 +349,8 @@ export class LiveUpstreams {
     if (before !== null && sameJson(before.options, options)) return before
     const { now, sources } = this.#dependencies
     const onChange = (): void => this.#retarget(begun)
-    const begun = new Discovery(options, { sources, now, onChange, before })
+    const pace = this.#polling.run.bind(this.#polling, compiled.key)
+    const begun = new Discovery(options, { sources, now, onChange, pace, before })
     return begun
   }
 

@@ -6,6 +6,7 @@ import { DeniedTargets, type DenyList, type OwnPort } from '../addresses/denied-
 import { RaftwayError } from '../base/errors.ts'
 import { allowedPath } from '../process/allowed-path.ts'
 import { connectIfAllowed } from './allowed-sockets.ts'
+import { withStaleAddresses } from './stale-lookup.ts'
 
 /** A target in a definition to which connections are denied. */
 export type Denial = {
@@ -27,6 +28,7 @@ export class TargetGuard {
   readonly #allowedFolders: readonly string[]
   readonly #sockets: DenyList['sockets']
   readonly #onDenied: (denial: Denial) => void
+  readonly #resolve = withStaleAddresses(lookup, () => performance.now())
   /** By `Denial.target`. */
   readonly #denials = new BoundedMap<
     string,
@@ -100,7 +102,7 @@ export class TargetGuard {
     }: { readonly target: string; readonly port: number; readonly more: readonly OwnPort[] },
     ...[name, options, callback]: Parameters<LookupFunction>
   ): void {
-    lookup(name, { ...options, all: true }, (error, found) => {
+    this.#resolve(name, { ...options, all: true }, (error, found) => {
       if (error !== null) return callback(error, [])
       const reasons = found.map(({ address }) => this.#denied.denialReason(address, port, more))
       // Names on a local network often resolve to a link-local address too.

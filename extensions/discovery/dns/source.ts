@@ -2,6 +2,7 @@ import type { Endpoint, LookupResult } from '#gateway/upstream/discovery/known-e
 import type { PolledSource } from '#gateway/upstream/discovery/target-source.ts'
 import type { DiscoveryProviders } from '#shared/definitions/upstreams/discovery-providers.ts'
 import { TARGETS_PER_UPSTREAM_MAX } from '#shared/base/bounds.ts'
+import { DNS_STALE_MS_MAX } from '#shared/net/stale-lookup.ts'
 import { toMilliseconds } from '#shared/text/duration.ts'
 import type { DnsOutcome, DnsService } from './dns-answer.ts'
 import { Resolver } from './resolver.ts'
@@ -28,6 +29,7 @@ export function dnsSource(spec: DiscoveryProviders['dns'], portDefault: number):
     type: 'poll',
     intervalMsMin: toMilliseconds(spec.ttlMin) ?? DNS_TTL_MS_MIN_DEFAULT,
     refreshMsMin: DNS_REFRESH_MS_MIN,
+    keepMs: DNS_STALE_MS_MAX,
     query: (signal) => find(new Resolver({ server: options.server }), options, signal),
   }
 }

@@ -152,8 +152,13 @@ describe('by DNS', () => {
     const asked = server.questions.length
     await until('further questions', () => server.questions.length > asked + 3)
     expect(await met(gateway, 2)).toEqual(['127.0.0.1'])
-    // A missing name counts only after three results in a row.
+    // A missing name removes only the targets that do not respond.
     reply = { rcode: 3, authorities: [soa('example', 0)] }
+    const missed = server.questions.length
+    await until('further questions', () => server.questions.length > missed + 5)
+    expect(await met(gateway, 2)).toEqual(['127.0.0.1'])
+    target.server.close().closeAllConnections()
+    await ask(gateway)
     await until('nothing', () => urls(gateway).length === 0)
     expect((await fetch(gateway.url)).status).toBe(503)
   })

@@ -8,11 +8,15 @@ import { CALLS_WAITING_PER_TARGET_MAX } from '../connections/wait-queue.ts'
 /** After a restart, how long requests wait for the first lookup before they use the stored addresses, which may be old. */
 const FIRST_LOOKUP_MS = 250
 
+/** Starts a repeated lookup within the `PollingBudget`. */
+type Pace = (signal: AbortSignal, start: () => void) => void
+
 /** Follows the endpoints of one upstream, by repeated lookups or by a watch, until `stop`. */
 export class Discovery {
   readonly options: DiscoveryOptions
   readonly #now: () => number
   readonly #onChange: () => void
+  readonly #pace: Pace
   readonly #known: KnownEndpoints
   readonly #stopped = new AbortController()
   readonly #waiting = new Set<() => void>()
@@ -35,6 +39,7 @@ export class Discovery {
       readonly sources: readonly TargetSources[]
       readonly now: () => number
       readonly onChange: () => void
+      readonly pace: Pace
       readonly before?: Discovery | null
     },
   ) {
@@ -44,6 +49,7 @@ export class Discovery {
     this.#hasResult = this.#known.endpoints !== null
     if (before && before.#stored) this.restoreIfNeeded(before.#stored)
     this.#now = parts.now
+    this.#pace = parts.pace
     this.#onChange = parts.onChange
     // `#start` handles every failure itself.
     void this.#start(parts.sources)
@@ -110,6 +116,11 @@ export class Discovery {
     return () => void this.#waiting.delete(run)
   }
 
+  /** See `KnownEndpoints.noteDown`. */
+  noteDown(address: Pick<Endpoint, 'host' | 'port'>): void {
+    this.#known.noteDown(address)
+  }
+
   /** A connection failed, so its address may be outdated: queries the source again, without waiting for the TTL. */
   refresh(): void {
     const source = this.#polled
@@ -154,7 +165,10 @@ export class Discovery {
     this.#queriedAtMs = this.#now()
     const finding = await source.query(this.#stopped.signal)
     if (this.#stopped.signal.aborted) return
-    this.#timer = setTimeout(() => void this.#poll(source), this.#adopt(finding))
+    this.#timer = setTimeout(() => {
+      this.#timer = null
+      this.#pace(this.#stopped.signal, () => void this.#poll(source))
+    }, this.#adopt(finding))
     this.#timer.unref()
   }
 
@@ -165,6 +179,7 @@ export class Discovery {
     const { isChanged, refreshAfterMs } = this.#known.update(finding, {
       nowMs: this.#now(),
       ttlMsMin,
+      keepMs: this.#polled?.keepMs ?? 0,
     })
     this.#refusal = (finding.type === 'failed' && finding.refusal) || null
     this.#hasResult = true

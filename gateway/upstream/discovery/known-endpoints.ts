@@ -33,7 +33,7 @@ export type LookupResult =
 
 /**
  * The known endpoints of an upstream. A failed lookup changes nothing: the last endpoints are kept, however long it
- * takes. An empty result counts only after several in a row.
+ * takes. An empty result counts only after several in a row, and for `keepMs` only for the endpoints that are down.
  */
 export class KnownEndpoints {
   #endpoints: readonly Endpoint[] | null = null
@@ -43,6 +43,9 @@ export class KnownEndpoints {
   #failures = 0
   /** Empty results in a row. */
   #empty = 0
+  #emptySinceMs = 0
+  /** `HOST PORT` of those that have failed since the first of the empty results. */
+  readonly #down = new Set<string>()
 
   /** Sorted by host and port. The same array until they change. Null before the first result. */
   get endpoints(): readonly Endpoint[] | null {
@@ -62,7 +65,7 @@ export class KnownEndpoints {
   /** Adds the result of a lookup. Returns whether the endpoints changed, and the time until the next lookup. */
   update(
     finding: LookupResult,
-    moment: { readonly nowMs: number; readonly ttlMsMin: number },
+    moment: { readonly nowMs: number; readonly ttlMsMin: number; readonly keepMs?: number },
   ): { readonly isChanged: boolean; readonly refreshAfterMs: number } {
     if (finding.type === 'failed') {
       this.#failure = finding.reason
@@ -78,12 +81,27 @@ export class KnownEndpoints {
     this.#failures = 0
     this.#empty = finding.type === 'nothing' ? this.#empty + 1 : 0
     const refreshAfterMs = Math.max(moment.ttlMsMin, finding.ttlMs)
-    if (finding.type === 'nothing') {
-      const isBelieved = this.#endpoints === null || this.#empty >= DISCOVERY_EMPTY_CONFIRMED
-      if (!isBelieved) return { isChanged: false, refreshAfterMs }
-      return { isChanged: this.#become([], moment.nowMs), refreshAfterMs }
+    if (finding.type === 'found')
+      return { isChanged: this.#become(finding.endpoints, moment.nowMs), refreshAfterMs }
+    if (this.#empty === 1) {
+      this.#emptySinceMs = moment.nowMs
+      this.#down.clear()
     }
-    return { isChanged: this.#become(finding.endpoints, moment.nowMs), refreshAfterMs }
+    if (this.#endpoints !== null && this.#empty < DISCOVERY_EMPTY_CONFIRMED)
+      return { isChanged: false, refreshAfterMs }
+    const isRecent = moment.nowMs - this.#emptySinceMs < (moment.keepMs ?? 0)
+    const kept = (this.#endpoints ?? []).filter(
+      ({ host, port }) => isRecent && !this.#down.has(`${host} ${port}`),
+    )
+    if (kept.length > 0)
+      this.#failure = 'the source finds no targets, so the last ones stay for now'
+    const foundAtMs = kept.length > 0 ? this.#foundAtMs : moment.nowMs
+    return { isChanged: this.#become(kept, foundAtMs), refreshAfterMs }
+  }
+
+  /** An endpoint does not respond, so it is not kept if the source no longer finds it. */
+  noteDown({ host, port }: Pick<Endpoint, 'host' | 'port'>): void {
+    if (this.#empty > 0) this.#down.add(`${host} ${port}`)
   }
 
   /** Begins with the endpoints that an earlier process has found. */
@@ -91,13 +109,13 @@ export class KnownEndpoints {
     this.#endpoints ??= endpoints
   }
 
-  #become(endpoints: readonly Endpoint[], nowMs: number): boolean {
+  #become(endpoints: readonly Endpoint[], foundAtMs: number | null): boolean {
     const sorted = endpoints.toSorted((a, b) =>
       serializeEndpoints(a) < serializeEndpoints(b) ? -1 : 1,
     )
     const isChanged =
       this.#endpoints?.map(serializeEndpoints).join() !== sorted.map(serializeEndpoints).join()
-    this.#foundAtMs = nowMs
+    this.#foundAtMs = foundAtMs
     if (isChanged) this.#endpoints = sorted
     return isChanged
   }

@@ -8,6 +8,8 @@ export type PolledSource = {
   readonly intervalMsMin: number
   /** A failed connection causes a query, unless the last one is younger than this. Omitted: it causes none. */
   readonly refreshMsMin?: number
+  /** How long the targets that still respond stay after the source has begun to find nothing. Default 0. */
+  readonly keepMs?: number
   /** Never rejects: a failure is a `LookupResult`. */
   query(signal: AbortSignal): Promise<LookupResult>
 }

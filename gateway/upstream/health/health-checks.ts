@@ -1,6 +1,7 @@
 import type { Random } from '#shared/base/random.ts'
 import type { ActiveCheck, CompiledTarget } from '#shared/routing/types.ts'
 import { recordVerdict } from './health-verdict.ts'
+import type { PollingBudget } from '../polling-budget.ts'
 import type { TargetState } from '../target-state.ts'
 
 /**
@@ -18,6 +19,7 @@ const JITTER = 0.1
 
 /** What checks use of a live upstream. */
 type CheckedUpstream = {
+  readonly compiled: { readonly key: string }
   readonly targets: readonly { readonly target: CompiledTarget; readonly state: TargetState }[]
   readonly selector: { changed(): void }
 }
@@ -25,6 +27,7 @@ type CheckedUpstream = {
 /** The dependencies of active checks. */
 export type CheckDependencies<Live extends CheckedUpstream> = {
   readonly probe: Probe
+  readonly budget: PollingBudget
   readonly now: () => number
   readonly random: Random
   readonly onFailure: (live: Live, target: Live['targets'][number], reason: string) => void
@@ -33,7 +36,7 @@ export type CheckDependencies<Live extends CheckedUpstream> = {
 /** The checks of one target. The other members are those of the newest version of its upstream. */
 type Watch<Live extends CheckedUpstream> = {
   readonly stopped: AbortController
-  /** Null while a check is under way. */
+  /** Null while a check waits for its turn, or is under way. */
   timer: NodeJS.Timeout | null
   live: Live
   target: Live['targets'][number]
@@ -90,14 +93,22 @@ export class ActiveChecks<Live extends CheckedUpstream> {
     const { checkedAtMs } = watch.target.state
     const waitMs = checkedAtMs === null ? 0 : checkedAtMs + intervalMs - this.#dependencies.now()
     clearTimeout(watch.timer ?? undefined)
-    // `#probe` handles every failure itself.
-    watch.timer = setTimeout(() => void this.#probe(watch), Math.max(0, Math.round(waitMs))).unref()
+    const onDue = (): void => {
+      const { live, stopped } = watch
+      watch.timer = null
+      // `#probe` handles every failure itself.
+      this.#dependencies.budget.run(
+        live.compiled.key,
+        stopped.signal,
+        () => void this.#probe(watch),
+      )
+    }
+    watch.timer = setTimeout(onDue, Math.max(0, Math.round(waitMs))).unref()
   }
 
   async #probe(watch: Watch<Live>): Promise<void> {
     const { now, onFailure, probe, random } = this.#dependencies
     const { signal } = watch.stopped
-    watch.timer = null
     const limit = AbortSignal.any([signal, AbortSignal.timeout(watch.check.timeoutMs)])
     const failure = await probe(watch.target.target, watch.check, limit)
     if (signal.aborted) return

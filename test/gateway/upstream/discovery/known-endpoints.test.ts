@@ -65,3 +65,16 @@ describe('an empty result', () => {
     expect(hosts(known)).toEqual([])
   })
 })
+
+test('endpoints that vanish stay for a time, unless they are down', () => {
+  const known = new KnownEndpoints()
+  const endpoints = ['a', 'b'].map((host) => ({ host, port: 80, weight: 1, name: null }))
+  const afterNothing = (nowMs: number) => {
+    known.update(NOTHING, { nowMs, ttlMsMin: 0, keepMs: 100 })
+    return hosts(known)?.join('')
+  }
+  known.restore(endpoints)
+  expect([0, 1, 2, 3].map(afterNothing)).toEqual(['ab', 'ab', 'ab', 'ab'])
+  known.noteDown({ host: 'a', port: 80 })
+  expect([4, 99, 100].map(afterNothing)).toEqual(['b', 'b', ''])
+})

@@ -1,6 +1,5 @@
 // Decides which changes of a write go in steps, and enforces the rollout rule: `rollout` in Defaults.
 import { X509Certificate } from 'node:crypto'
-import { isDeepStrictEqual } from 'node:util'
 import { RaftwayError } from '#shared/base/errors.ts'
 import { ALL_GROUPS, shareGroup } from '#shared/base/groups.ts'
 import type { CertificateSpec } from '#shared/definitions/certificate.ts'
@@ -16,7 +15,7 @@ import {
 } from '#shared/definitions/managed.ts'
 import type { RolloutOptions, RolloutRule } from '#shared/definitions/rollout.ts'
 import { listReferences } from '#shared/routing/teams/violations.ts'
-import { canonical } from '#shared/text/canonical-json.ts'
+import { canonical, canonicalJson } from '#shared/text/canonical-json.ts'
 import { parseDuration } from '#shared/text/duration.ts'
 import type { Operation, WriteRequest } from '../ports.ts'
 import { serializeContent } from './expand.ts'
@@ -60,7 +59,8 @@ export function* planDelivery(
   const rule = findRolloutRule(config)
   const changesRule = operations.some(
     (each) =>
-      toSubject(each).kind === 'Defaults' && !isDeepStrictEqual(ruleOf(writtenBy(each)), rule),
+      toSubject(each).kind === 'Defaults' &&
+      canonicalJson(ruleOf(writtenBy(each))) !== canonicalJson(rule),
   )
   if (changesRule)
     assertAdmin(request, 'set, change or remove `rollout` in Defaults. Keep that field as it is')
@@ -159,7 +159,7 @@ function withImmediateFields(before: DefinitionInput, after: DefinitionInput): D
 function isRenewal(before: CertificateSpec, { certificate = '' }: CertificateSpec): boolean {
   const hosts = hostsOfCertificate(before)
   if (before.hosts === undefined)
-    return isDeepStrictEqual(new Set(hosts), new Set(hostsOfCertificate({ certificate })))
+    return hosts.toSorted().join() === hostsOfCertificate({ certificate }).toSorted().join()
   const [old, renewed] = [
     new X509Certificate(before.certificate ?? ''),
     new X509Certificate(certificate),

@@ -29,6 +29,7 @@ export function isSameButProgress(before: GatewayReport | null, report: GatewayR
     before.http === report.http &&
     before.installation === report.installation &&
     before.instance === report.instance &&
+    before.isReloaded === report.isReloaded &&
     isSame(before.rollout, report.rollout) &&
     isSame(before.plugins, report.plugins) &&
     isSame(before.labels, report.labels) &&

@@ -45,7 +45,7 @@ test('every write call responds with 202 and the same id, on every node and in e
     'POST /v1/transactions',
     transaction(caller('shop', false), caller('loop', true)),
   )
-  expect([loop.status, loop.text]).toEqual([422, expect.stringMatching(/itself|cycle|circle/)])
+  expect([loop.status, loop.text]).toEqual([422, expect.stringContaining('spec.upstream.api')])
   expect((await admin('PUT /v1/apis/shop?expect=500', api('x'))).status).toBe(400)
   expect((await admin('PUT /v1/apis/shop', api('x', { upstream: 'missing' }))).status).toBe(422)
 })

@@ -26,8 +26,8 @@ export class BodyBudget {
 
   /** Registers a new body. `length`: value of Content-Length; null without one. */
   open(length: number | null): IncomingBody {
-    const body = new IncomingBody(length, {
-      reserve: (bytes) => this.#reserve(bytes),
+    const body: IncomingBody = new IncomingBody(length, {
+      reserve: (bytes) => this.#reserve(bytes, bytes === length ? body : null),
       release: (bytes) => void (this.#bytes -= bytes),
       onArrived: () => void this.#arriving.delete(body),
     })
@@ -40,10 +40,12 @@ export class BodyBudget {
     for (const body of this.#arriving) if (body.isTooSlow(nowMs)) body.fail(tooSlow())
   }
 
-  #reserve(bytes: number): void {
+  /** `whole` is a body that has arrived in this one chunk. It displaces even those whose rate is not known yet. */
+  #reserve(bytes: number, whole: IncomingBody | null): void {
     while (this.#bytes + bytes > this.#bytesMax) {
-      const slowest = this.#slowest()
-      if (slowest === null) throw this.#full()
+      const slowest =
+        this.#slowest() ?? (whole && this.#arriving.values().find((each) => each !== whole))
+      if (!slowest) throw this.#full()
       slowest.fail(this.#full())
     }
     this.#bytes += bytes

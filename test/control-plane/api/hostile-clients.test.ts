@@ -5,6 +5,7 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
+import { BodyBudget } from '#control-plane/api/bodies/body-budget.ts'
 import { apiSpec, call } from '../../conformance/api-client.ts'
 import { processorMs } from '../../processor-time.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
@@ -102,6 +103,16 @@ test('unfinished bodies share a bound, and other clients can still write', async
   // Stalled senders are refused first.
   const json = { spec: { ...apiSpec('a'), ignored: 'x'.repeat(MIB) } }
   await until(async () => (await call(running.url(0), 'PUT /v1/apis/a', { json })).status === 422)
+})
+
+test('a short body finds room when unfinished ones have just filled the bound', async () => {
+  const budget = new BodyBudget(100)
+  const [unfinished, short] = [budget.open(101), budget.open(2)]
+  unfinished.add(Buffer.alloc(100))
+  short.add(Buffer.from('{}'))
+  short.end()
+  expect(String(await short.whole)).toBe('{}')
+  await expect(unfinished.whole).rejects.toMatchObject({ code: 'OVERLOADED' })
 })
 
 test('a client that pipelines requests and reads no responses is disconnected', async () => {

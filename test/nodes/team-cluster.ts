@@ -30,7 +30,7 @@ export async function startTeams() {
           bakeMs: 3_600_000,
         }),
       /** Like `write`, and expects success. */
-      async put(...all: readonly Input[]) {
+      put: async (...all: readonly Input[]) => {
         const { status, body } = await write(...all)
         expect([status, body.issues]).toEqual([200, undefined])
         return body

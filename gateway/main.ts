@@ -22,6 +22,8 @@ export type RunningGateway = OpenPorts & {
   findUnready(): string | null
   /** Keeps serving for `stopDelayMs`. Then it stops accepting, finishes requests within `drainMs`, and releases everything. */
   stop(endless?: EndlessStreams): Promise<void>
+  /** Whether a worker hangs and cannot be replaced. */
+  isStuck(): boolean
   /** For a reload. */
   readonly handover: Handover
   /** Reopens the access log after another program has renamed it. */
@@ -60,6 +62,7 @@ export async function startGateway(
     announceStop: () => supervisor.announceStop(),
     drainClients: () => supervisor.drainClients(),
     findUnready: () => supervisor.findUnready(),
+    isStuck: () => supervisor.isStuck,
     async stop(endless) {
       stopSettling()
       if (!supervisor.handover.isComplete) await supervisor.announceStop()

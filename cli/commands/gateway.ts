@@ -278,6 +278,7 @@ export async function runGateway(
     )
     const server: RunningServer = {
       finished: reloader.replaced,
+      isStuck: () => gateway.isStuck(),
       async stop(signal) {
         await reloader.close()
         await gateway.stop(signal === 'SIGINT' ? 'close' : 'drain')

@@ -11,6 +11,8 @@ import { tuneSmallHeap } from './one-worker.ts'
 export type RunningServer = {
   /** `signal` is the name of the signal that stops it, if any. */
   stop(signal: unknown): Promise<void>
+  /** Whether only a restart helps. */
+  readonly isStuck?: () => boolean
   readonly ended?: Promise<unknown>
   /** Resolves when it is no longer needed: another process has taken over, or its application has ended. */
   readonly finished?: Promise<void>
@@ -39,7 +41,10 @@ export async function runUntilStopped(
   tuneSmallHeap()
   const ended = running.ended?.then((reason) => ({ reason }))
   const finished = running.finished?.then(() => null)
+  const watchdog = feedWatchdog(running, terminal.env, logger)
   const outcome = await Promise.race([requested, ended ?? requested, finished ?? requested])
+  // After a reload, this process must not hide a hang of the new one.
+  clearInterval(watchdog)
   if (outcome === null) logger.info({}, 'stopping')
   else logger.error(toLogFields(outcome.reason), 'stopped unexpectedly')
   try {
@@ -50,6 +55,18 @@ export async function runUntilStopped(
     logger.error({ error: describeError(error) }, 'stopped, but not cleanly')
     return EXIT.error
   }
+}
+
+/** For systemd's `WatchdogSec`. It ignores WATCHDOG_PID, which still refers to the first process after a reload. */
+function feedWatchdog(running: RunningServer, env: Terminal['env'], logger: Logger) {
+  const timeoutMs = Number(env['WATCHDOG_USEC']) / 1_000
+  if (!(timeoutMs > 0)) return undefined
+  const feed = (): void => {
+    // It never rejects.
+    if (running.isStuck?.() !== true) void notifySystemd('WATCHDOG=1', env, logger)
+  }
+  feed()
+  return setInterval(feed, timeoutMs / 3).unref()
 }
 
 function toLogFields(reason: unknown): object {

@@ -45,6 +45,7 @@ spec:
           image: raftway:0.1.0
           args: [gateway, start, --group=shop, '--ready-check=tcp://127.0.0.1:3000']
           envFrom: [{ configMapRef: { name: gateway-options } }]
+          livenessProbe: { httpGet: { path: /healthz, port: 8081 }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /readyz, port: 8081 }, periodSeconds: 2, timeoutSeconds: 5 }
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
           volumeMounts:
@@ -87,6 +88,7 @@ spec:
           image: raftway:0.1.0
           args: [gateway, start, --group=cart, '--ready-check=tcp://127.0.0.1:3000']
           envFrom: [{ configMapRef: { name: gateway-options } }]
+          livenessProbe: { httpGet: { path: /healthz, port: 8081 }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /readyz, port: 8081 }, periodSeconds: 2, timeoutSeconds: 5 }
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
           volumeMounts:
@@ -127,6 +129,7 @@ spec:
           image: raftway:0.1.0
           args: [gateway, start, --group=public]
           envFrom: [{ configMapRef: { name: gateway-options } }]
+          livenessProbe: { httpGet: { path: /healthz, port: 8081 }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /readyz, port: 8081 }, periodSeconds: 2, timeoutSeconds: 5 }
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
           volumeMounts:
@@ -160,6 +163,7 @@ spec:
           image: raftway:0.1.0
           args: [gateway, start, --group=internal]
           envFrom: [{ configMapRef: { name: gateway-options } }]
+          livenessProbe: { httpGet: { path: /healthz, port: 8081 }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /readyz, port: 8081 }, periodSeconds: 2, timeoutSeconds: 5 }
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
           volumeMounts:

@@ -443,3 +443,19 @@ tests:
             exp_annotations:
               summary: The service orders has no ready replica, and calls to it fail
               runbook: docs/operate/monitoring.md#raftwayservicedown
+
+  - name: a jump in 4xx responses matters, but a steady share does not
+    interval: 1m
+    input_series:
+      - { series: 'raftway_gateway_requests_total{job="jump",class="2xx"}', values: '0+600x90 54000x30' }
+      - { series: 'raftway_gateway_requests_total{job="jump",class="4xx"}', values: '0x90 600+600x30' }
+      - { series: 'raftway_gateway_requests_total{job="steady",class="2xx"}', values: '0+600x120' }
+      - { series: 'raftway_gateway_requests_total{job="steady",class="4xx"}', values: '0+600x120' }
+    alert_rule_test:
+      - eval_time: 97m
+        alertname: RaftwayManyRefusals
+        exp_alerts:
+          - exp_labels: { severity: warning, job: jump }
+            exp_annotations:
+              summary: The share of 4xx responses has risen by 100% of all requests
+              runbook: docs/operate/monitoring.md#raftwaymanyrefusals

@@ -190,6 +190,20 @@ groups:
           summary: '{{ $value | humanizePercentage }} of all requests fail'
           runbook: docs/operate/monitoring.md#raftwaymanyerrors
 
+      # A wrong allow list or Plan, or a deleted API, causes no 5xx.
+      - alert: RaftwayManyRefusals
+        expr: |
+          (sum by (job) (rate(raftway_gateway_requests_total{class="4xx"}[5m])) > 1)
+            / sum by (job) (rate(raftway_gateway_requests_total[5m]))
+          - sum by (job) (rate(raftway_gateway_requests_total{class="4xx"}[1h] offset 10m))
+            / sum by (job) (rate(raftway_gateway_requests_total[1h] offset 10m))
+          > 0.2
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The share of 4xx responses has risen by {{ $value | humanizePercentage }} of all requests'
+          runbook: docs/operate/monitoring.md#raftwaymanyrefusals
+
       - alert: RaftwayApiFails
         expr: |
           sum by (job, group, api) (

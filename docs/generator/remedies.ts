@@ -145,6 +145,8 @@ export const REMEDIES: Readonly<Record<ErrorCode, string>> = {
     'Start again from the original page: the login took too long, was started in another browser, or was rejected by the provider.',
   PLUGIN_UNUSABLE:
     '`quarantined` in `/status` lists the Secret (or the Consumer with a secret) that was sealed with another key or is not allowed for a host. If it lists none, the Secret is shorter than 32 bytes, its `hosts` lack the token endpoint of an OpenID provider, or the `anonymous` Consumer does not exist.',
+  QUARANTINED:
+    'The gateway cannot use the current version of the API, or crashed repeatedly after it changed. `raftway get gateways` shows the reason.',
   ROUTE_CLOSED:
     'A definition is no longer shared with the team of the API, or its Team was narrowed. `raftway doctor` and the `reason` of the access record name the cause.',
   SECRET_UNAVAILABLE: 'The `reason` of the access record names the Secret. Create it.',

@@ -17,6 +17,9 @@ import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
 import type { CompiledRoute, CompiledUpstream, RequestView } from '#shared/routing/types.ts'
 
+/** `closedBecause` of the routes that this gateway has closed itself. */
+export const QUARANTINED_API = 'the API is quarantined'
+
 /** Holds the routing table for new requests. Plugins get it as `host.current`, and query it with its methods. */
 export class CurrentTable {
   /** Read this once per request: a request keeps the table that it started with. Only the worker writes it. */
@@ -25,8 +28,10 @@ export class CurrentTable {
   revision = 0
   /** The rollout whose staged change the table contains, and the APIs that it affects (null: all). Null: the stable config. */
   rollout: { readonly id: string; readonly apis: readonly string[] | null } | null = null
-  /** Whether the gateway ever had a config. An empty config counts. */
+  /** Whether the gateway has a config that it may serve. An empty config counts. */
   hasConfig = false
+  /** Whether no API is served, because Defaults cannot be used here. */
+  lacksDefaults = false
   /** Whether the config is older than `--stored-config-max-age`, and must not be served. */
   isExpired = false
   /** Whether a target could interpret some path as belonging to a stricter route. */

@@ -37,6 +37,11 @@ export function kindOfText(text: string): Kind | null {
   return (HEAD.exec(text)?.[1] ?? null) as Kind | null // See `named`.
 }
 
+/** Returns the revision that wrote a definition, and reads only the end of its text. 0 if it has none. */
+export function revisionOf(text: string): number {
+  return Number(/^,"revision":(\d+)/.exec(text.slice(text.lastIndexOf(',"revision":')))?.[1] ?? 0)
+}
+
 /** Returns the labels of a definition without parsing its spec, which may be large. */
 export function parseLabels(text: string): Readonly<Record<string, string>> {
   // Labels precede the spec. Inside a label, the quotes of this delimiter would be escaped.

@@ -35,6 +35,8 @@ export type Change = WholePart & {
 /** A worker's report on the config that it serves. */
 export type WorkerDetails = {
   readonly routes: number
+  /** See `CurrentTable`. */
+  readonly lacksDefaults?: boolean
   readonly quarantined: readonly QuarantinedDefinition[]
 }
 
@@ -62,6 +64,11 @@ export class ChangeQueue {
 
   get applied(): AppliedConfig | null {
     return this.#applied
+  }
+
+  /** Whether the worker has yet to confirm a change. */
+  get isBusy(): boolean {
+    return this.#isBusy
   }
 
   /** The oldest step that the worker may still serve. Infinity before its first config. */

@@ -133,6 +133,19 @@ export class ConfigReplica {
     this.#texts = new Map(saved.texts)
   }
 
+  /** Takes the position of a stored config without its definitions, so that only a newer one replaces it. Null undoes this. */
+  assume(stored: { readonly clusterId: string | null; readonly revision: number } | null): void {
+    this.abandon()
+    this.#clusterId = stored?.clusterId ?? null
+    this.#revision = stored?.revision ?? null
+    this.#changedRevision = stored?.revision ?? 0
+  }
+
+  /** Whether a complete config is being received. */
+  get isReceiving(): boolean {
+    return this.#incoming !== null
+  }
+
   /** Applies the changes of one revision. Returns null if the replica already has that revision. */
   change(line: {
     readonly revision: number

@@ -5,13 +5,14 @@ import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { ConsumerStore, ConsumerDelta } from '../callers/consumers/consumer-store.ts'
 import { openFailure } from '#shared/definitions/secrets/opened-secret.ts'
 import { configKey, nameOfKey } from '../base/definition-text.ts'
+import { fallbackForRefused } from './fallback.ts'
 
 /** Returns why a text cannot be used, or null. */
 export type CheckText = (text: string) => string | null
 
 /**
  * Decides which version of each Consumer workers see. Usually that is the one in the config. If this version's schemas
- * refuse it, the previous one stays.
+ * refuse it, the previous one stays only if it has the same credentials and rights.
  */
 export class ConsumerQuarantine {
   readonly #store: ConsumerStore
@@ -97,6 +98,12 @@ export class ConsumerQuarantine {
       }
       if (was !== undefined && !this.#refused.has(key)) this.#standIns.set(key, was)
       else if (was !== undefined) this.#retire(was, step)
+      const standIn = this.#standIns.get(key)
+      if (
+        standIn !== undefined &&
+        !fallbackForRefused(this.#store.text(standIn), this.#store.text(id), null)
+      )
+        this.#end(key, undefined, step)
       this.#refused.set(key, reason)
     }
     for (const [key, was] of before) this.#end(key, was, step)

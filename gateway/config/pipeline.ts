@@ -6,8 +6,10 @@
 // - Each worker has a compiled routing table (`CurrentTable`), because threads cannot share objects.
 // - The last-good file (`last-good/`) lets the gateway start without its source.
 //
-// `Quarantine` and `Canary` are not copies. They hold only the definitions that are served in another version than the replica's.
+// `Quarantine`, `CrashGuard` and `Canary` are not copies. They hold only the definitions that are served in another version than the replica's.
 import type { Alarms } from '#shared/base/alarms.ts'
+import { DEFAULTS_KEY } from '#shared/definitions/changes.ts'
+import type { QuarantinedDefinition } from '#shared/routing/types.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import type { Logger } from '#shared/base/logger.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
@@ -16,6 +18,7 @@ import type { RolloutEnd } from '../base/metrics/recent-traffic.ts'
 import { Canary } from './canary.ts'
 import type { AppliedConfig, WholePart, WorkerChange } from './change-queue.ts'
 import type { ConfigReplica, Delta } from './config-replica.ts'
+import { CrashGuard } from './crash-guard.ts'
 import { LastGoodFile } from './last-good/last-good-file.ts'
 import { toLastGoodChange } from './last-good/last-good-format.ts'
 import { Quarantine } from './quarantine.ts'
@@ -25,6 +28,7 @@ import { ALL_VALID, Validator, type Reasons } from './validator.ts'
 /** What the supervisor does with a validated step, in order. All stages run in one tick, so a new worker never gets half a step. */
 const STAGES: readonly ((step: Step, pipeline: ConfigPipeline) => void)[] = [
   quarantineStage,
+  crashStage,
   canaryStage,
   extensionsStage,
   sendStage,
@@ -34,12 +38,12 @@ const STAGES: readonly ((step: Step, pipeline: ConfigPipeline) => void)[] = [
 /** One step on its way through the stages. */
 type Step = {
   readonly to: AppliedConfig
-  /** What has changed in the replica. Null: nothing, but a canary changes sides. */
+  /** What has changed in the replica. Null: nothing, but a canary changes sides, or APIs are closed or reopened. */
   readonly delta: Delta | null
   readonly reasons: Reasons
   /** The step comes from another cluster than the one before it. */
   readonly isNewCluster: boolean
-  /** What the workers get. The first two stages set it. */
+  /** What the workers get. The first three stages set it. */
   change: WorkerChange
   /** Applies if the step ends a rollout. */
   rolloutEnd: RolloutEnd
@@ -79,6 +83,7 @@ type Origin = {
 }
 
 const NO_CHANGE: WorkerChange = { puts: [], deletes: [], consumers: null }
+const EMPTY_DEFAULTS = JSON.stringify({ kind: 'Defaults', name: 'default', spec: {} })
 /** How long a gateway waits for the first config from its source before it opens its ports. */
 const FIRST_CONFIG_MS_MAX = 5_000
 
@@ -88,7 +93,11 @@ export class ConfigPipeline {
   readonly replica: ConfigReplica
   readonly validator: Validator
   readonly quarantine: Quarantine
-  readonly canary = new Canary((key) => this.quarantine.textOf(key))
+  readonly crashes: CrashGuard
+  readonly canary = new Canary((key) => {
+    const text = this.quarantine.textOf(key)
+    return text && this.crashes.serve(text)
+  })
   readonly rollout: RolloutReporter
   /** Null for a directory. */
   readonly lastGood: LastGoodFile | null
@@ -109,6 +118,7 @@ export class ConfigPipeline {
     this.replica = replica
     this.validator = new Validator(replica.consumerStore, (...step) => this.#adopt(...step))
     this.quarantine = new Quarantine(replica, settings.sealKeys)
+    this.crashes = new CrashGuard({ hasRevisions: sourceType === 'nodes' })
     this.source = sourceType === 'nodes' ? 'control-plane' : 'definitions'
     const owner = { alarms, group: settings.group, secrets: replica.secrets }
     this.lastGood =
@@ -119,10 +129,7 @@ export class ConfigPipeline {
       canary: this.canary,
       workers,
       onReport: onProgress,
-      onSuspension: () => {
-        this.#step += 1
-        this.#run({ to: this.#position(), delta: null, reasons: ALL_VALID, isNewCluster: false })
-      },
+      onSuspension: () => this.resend([]),
     })
   }
 
@@ -141,8 +148,25 @@ export class ConfigPipeline {
     this.#firstStep.resolve()
   }
 
-  #run(given: Omit<Step, 'change' | 'rolloutEnd'>): void {
-    const step: Step = { ...given, change: NO_CHANGE, rolloutEnd: 'withdrawn' }
+  /** Runs a step that does not change the replica. `puts` are some of `listTexts`. */
+  resend(puts: readonly string[]): void {
+    this.#step += 1
+    const given = { to: this.#position(), delta: null, reasons: ALL_VALID, isNewCluster: false }
+    this.#run(given, { ...NO_CHANGE, puts })
+  }
+
+  /** Lists the definitions that have passed the quarantine, except for Consumers. */
+  listTexts(): readonly string[] {
+    return [...this.replica.texts.keys()].flatMap((key) => this.quarantine.textOf(key) ?? [])
+  }
+
+  /** Everything that is not served as it was written, with the reason. */
+  get quarantined(): readonly QuarantinedDefinition[] {
+    return [...this.crashes.quarantined, ...this.quarantine.quarantined]
+  }
+
+  #run(given: Omit<Step, 'change' | 'rolloutEnd'>, change = NO_CHANGE): void {
+    const step: Step = { ...given, change, rolloutEnd: 'withdrawn' }
     for (const stage of STAGES) stage(step, this)
   }
 
@@ -197,7 +221,7 @@ export class ConfigPipeline {
   /** Returns the complete config for a new worker. Null without a config. */
   whole(): { readonly parts: readonly WorkerChange[]; readonly to: AppliedConfig } | null {
     if (this.isEmpty) return null
-    return { parts: [...this.quarantine.whole(), ...this.canary.whole()], to: this.#position() }
+    return { parts: [...this.#wholeStable(), ...this.canary.whole()], to: this.#position() }
   }
 
   /** Resolves when the source has delivered a config, when `attempt` has resolved, or after FIRST_CONFIG_MS_MAX. */
@@ -216,7 +240,8 @@ export class ConfigPipeline {
     this.#step += 1
     this.#origin = { clusterId: loaded.clusterId ?? null, step: this.#step, before: null }
     const to = { step: this.#step, revision, hash }
-    const isPlain = isTrusted && loaded.inForce.size === 0 && loaded.refused.size === 0
+    const isPlain =
+      isTrusted && !this.crashes.isActive && loaded.inForce.size === 0 && loaded.refused.size === 0
     const { consumerStore } = this.replica
     const check = isTrusted ? null : await this.validator.loadCheck()
     this.quarantine.restoreConsumers(loaded, check, this.#step)
@@ -228,10 +253,12 @@ export class ConfigPipeline {
       )
     }
     this.quarantine.restore(loaded, check)
-    // The replica also has the definitions that were refused.
-    const puts = [...this.replica.texts.keys()].flatMap((key) => this.quarantine.textOf(key) ?? [])
+    const texts = this.listTexts()
+    const { clusterId } = this.replica
+    this.crashes.noteChange({ clusterId, revision, puts: texts, isFirst: true }, loaded.savedAtMs)
+    const puts = this.crashes.step(texts, [])
     this.parts.onChange(puts, [])
-    if (!isPlain || bytes === null) this.parts.workers.sendConfig(this.quarantine.whole(), to)
+    if (!isPlain || bytes === null) this.parts.workers.sendConfig(this.#wholeStable(), to)
     // No rollout has chosen this process yet, so this changes nothing. It takes part in one that is running, on the stable side.
     this.canary.step({ puts, deletes: [], consumers: null }, null)
     this.rollout.around(() => {})
@@ -243,6 +270,11 @@ export class ConfigPipeline {
   stop(): void {
     this.#isStopped = true
     this.rollout.close()
+  }
+
+  #wholeStable(): readonly WorkerChange[] {
+    const serve = (text: string): string => this.crashes.serve(text)
+    return this.quarantine.whole().map((part) => ({ ...part, puts: part.puts.map(serve) }))
   }
 
   #position(): AppliedConfig {
@@ -257,9 +289,23 @@ export class ConfigPipeline {
   }
 }
 
-/** Holds back the definitions that failed validation. Their last good versions stay in use. */
-function quarantineStage(step: Step, { quarantine }: ConfigPipeline): void {
-  if (step.delta !== null) step.change = quarantine.step(step.to.step, step.delta, step.reasons)
+/** Replaces the definitions that failed validation with their fallbacks. */
+function quarantineStage(step: Step, { quarantine, validator }: ConfigPipeline): void {
+  if (step.delta !== null)
+    step.change = quarantine.step(step.to.step, step.delta, step.reasons, validator.check)
+}
+
+/** Records which APIs have changed, and closes those that are suspected of crashing workers. */
+function crashStage(step: Step, { crashes, validator }: ConfigPipeline): void {
+  const { change, delta, to } = step
+  if (delta !== null) {
+    const isFirst = to.step === 1
+    const before = delta.before.get(DEFAULTS_KEY)
+    const isUsable = before === undefined ? !isFirst : !validator.check?.(before)
+    const previousDefaults = isUsable ? (before ?? EMPTY_DEFAULTS) : undefined
+    crashes.noteChange({ ...delta, puts: change.puts, isFirst, previousDefaults }, Date.now())
+  }
+  step.change = { ...change, puts: crashes.step(change.puts, change.deletes) }
 }
 
 /** Lays the staged changes of a rollout over the step, if the rollout has chosen this process. */
@@ -292,11 +338,11 @@ function saveStage(
   { lastGood, replica }: ConfigPipeline,
 ): void {
   if (delta === null || lastGood === null) return
-  // Single Consumers are deleted too often to rewrite a large file each time. Only a snapshot can remove all Consumers of a group, or
-  // their secrets.
+  // A rewrite erases deleted definitions from the disk. Single Consumers are deleted too often for that. Only a snapshot can remove all
+  // Consumers of a group, or their secrets.
   const hasLostConsumers = delta.isSnapshot === true && delta.consumers.removed.length > 0
-  if (delta.deletes.length > 0 || hasLostConsumers) lastGood.shrunk()
-  else if (reasons.size > 0 || isNewCluster) lastGood.changed(null)
+  if (delta.deletes.length > 0 || hasLostConsumers || reasons.size > 0 || isNewCluster)
+    lastGood.changed(null)
   else lastGood.changed(toLastGoodChange(delta, replica.consumerStore))
 }
 

@@ -1,24 +1,16 @@
 import { DEFAULTS_KEY } from '#shared/definitions/changes.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import type { QuarantinedDefinition } from '#shared/routing/types.ts'
+import { asObject, tryParseJson } from '#shared/text/json.ts'
 import { configKey, nameOfKey, nameOfText } from '../base/definition-text.ts'
 import type { LoadedConfig, SavedConfig } from './last-good/last-good-file.ts'
 import type { WorkerChange } from './change-queue.ts'
 import type { ConfigReplica, Delta } from './config-replica.ts'
 import { isConsumerKey, ConsumerQuarantine, type CheckText } from './consumer-quarantine.ts'
+import { areDefaultsStricter, fallbackForRefused } from './fallback.ts'
 
 /**
- * Stands in for Defaults that the schemas refuse. Workers cannot use it either, so they accept no new versions of APIs, which may rely
- * on the real Defaults for protection.
- */
-const UNUSABLE_DEFAULTS = JSON.stringify({
-  kind: 'Defaults',
-  name: 'default',
-  spec: { plugins: { 'of-another-version': {} } },
-})
-
-/**
- * The definitions of the replica that cannot be used here, and their last good versions, which stay in use. Either this version's
+ * The definitions of the replica that cannot be used here, and what is served in their place (`fallback.ts`). Either this version's
  * schemas refuse them, or the workers could not compile them. It is usually empty.
  */
 export class Quarantine {
@@ -26,7 +18,7 @@ export class Quarantine {
   readonly #consumers: ConsumerQuarantine
   /** Key → why the schemas refuse it. */
   readonly #refused = new Map<string, string>()
-  /** Key → last good text of an unusable definition. */
+  /** Key → last good text of an unusable definition. For a refused one, its fallback. */
   readonly #lastGood = new Map<string, string>()
   /** Key → the version before a step that the workers have not confirmed yet. */
   readonly #before = new Map<string, string>()
@@ -64,7 +56,9 @@ export class Quarantine {
     }
     for (const [key, text] of check === null ? [] : texts) {
       const reason = check?.(text) ?? null
-      if (reason !== null) this.#refused.set(key, reason)
+      if (reason === null) continue
+      this.#refused.set(key, reason)
+      this.#useFallback(key, this.#lastGood.get(key), text, check)
     }
     if (check === null) {
       for (const [key, reason] of loaded.refused) {
@@ -76,10 +70,16 @@ export class Quarantine {
     this.#uncompiledKeys = new Set(uncompiled)
   }
 
-  /** Converts a step of the replica for the workers. `reasons`: key → why a definition cannot be used. */
-  step(step: number, delta: Delta, reasons: ReadonlyMap<string, string>): WorkerChange {
+  /** Converts a step of the replica for the workers. `reasons`: key → why `check` refuses a definition. */
+  step(
+    step: number,
+    delta: Delta,
+    reasons: ReadonlyMap<string, string>,
+    check: CheckText | null = null,
+  ): WorkerChange {
     this.#consumers.step(step, delta.consumers, reasons)
     const puts: string[] = []
+    const deletes = [...delta.deletes]
     for (const text of delta.puts) {
       const name = nameOfText(text)
       if (name === null) continue
@@ -92,9 +92,11 @@ export class Quarantine {
         continue
       }
       this.#refused.set(key, reason)
-      const previous = this.#before.get(key)
-      if (previous !== undefined) this.#lastGood.set(key, previous)
-      if (key === DEFAULTS_KEY) puts.push(UNUSABLE_DEFAULTS)
+      const fallback = this.#useFallback(key, this.#before.get(key), text, check)
+      if (key === DEFAULTS_KEY) puts.push(this.#unusableDefaults())
+      else if (fallback === delta.before.get(key)) continue
+      else if (fallback === undefined) deletes.push(name)
+      else puts.push(fallback)
     }
     for (const name of delta.deletes) {
       const key = configKey(name)
@@ -104,7 +106,7 @@ export class Quarantine {
     const { added, removed } = delta.consumers
     const areSame = added.length + removed.length === 0
     const consumers = areSame ? null : this.#replica.consumerStore.slots
-    return { puts, deletes: delta.deletes, consumers }
+    return { puts, deletes, consumers }
   }
 
   /**
@@ -131,11 +133,10 @@ export class Quarantine {
     return isChanged
   }
 
-  /** The version of a definition that is in use, except for Consumers. */
+  /** The version of a definition that workers were last given, except for Consumers. They may have failed to compile it. */
   textOf(key: string): string | undefined {
-    return (
-      this.#lastGood.get(key) ?? (this.#refused.has(key) ? undefined : this.#replica.texts.get(key))
-    )
+    if (!this.#refused.has(key)) return this.#replica.texts.get(key)
+    return key === DEFAULTS_KEY ? this.#unusableDefaults() : this.#lastGood.get(key)
   }
 
   /** Returns the complete config for a new worker: first what can be used, then the definitions that failed before. */
@@ -144,14 +145,14 @@ export class Quarantine {
     const heldBack: string[] = []
     for (const [key, text] of this.#replica.texts) {
       if (this.#refused.has(key)) continue
-      if (this.#uncompiledKeys.has(key)) heldBack.push(text)
+      if (this.#uncompiledKeys.has(key) || this.#lastGood.has(key)) heldBack.push(text)
       else puts.push(text)
     }
     puts.push(...this.#lastGood.values())
     if (this.#refused.has(DEFAULTS_KEY)) {
       // After the last good version, if there is one.
       const list = this.#lastGood.has(DEFAULTS_KEY) ? heldBack : puts
-      list.push(UNUSABLE_DEFAULTS)
+      list.push(this.#unusableDefaults())
     }
     const gone = [...this.#lastGood.keys()].filter((key) => !this.#replica.texts.has(key))
     const consumers = this.#replica.consumerStore.slots
@@ -177,6 +178,32 @@ export class Quarantine {
       inForce,
       refused,
     }
+  }
+
+  #useFallback(
+    key: string,
+    last: string | undefined,
+    text: string,
+    check: CheckText | null,
+  ): string | undefined {
+    const fallback = fallbackForRefused(last, text, check)
+    this.#before.delete(key)
+    if (fallback === undefined) this.#lastGood.delete(key)
+    else this.#lastGood.set(key, fallback)
+    return fallback
+  }
+
+  /**
+   * Stands in for Defaults that the schemas refuse. Workers cannot use it either, so they accept no new versions of APIs, which may rely
+   * on the real Defaults for protection. With `closed`, they do not use the last Defaults either.
+   */
+  #unusableDefaults(): string {
+    const [last, next] = [this.#lastGood, this.#replica.texts].map(
+      (texts) => asObject(tryParseJson(texts.get(DEFAULTS_KEY) ?? ''))['spec'],
+    )
+    const closed = areDefaultsStricter(last, next) ? { routes: [], reason: '' } : undefined
+    const spec = { plugins: { 'of-another-version': {} } }
+    return JSON.stringify({ kind: 'Defaults', name: 'default', spec, closed })
   }
 
   /** Remembers the version before a step, until the workers confirm the new one. */

@@ -1,4 +1,4 @@
-import type { MeasuredTraffic } from '#shared/protocols/rollout-protocol.ts'
+import { sumTraffic, type MeasuredTraffic } from '#shared/protocols/rollout-protocol.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { configKey } from '../base/definition-text.ts'
 import type { Canary } from './canary.ts'
@@ -15,7 +15,7 @@ const FAULT_CHARS_MAX = 1_000
 
 /** What a rollout needs from all workers of a gateway. */
 export type MeasuredWorkers = {
-  /** How often a worker has crashed. */
+  /** How often a worker has crashed or hung. */
   readonly restarts: number
   readonly details: WorkerDetails
   /** Starts the step if it is new. Null if a worker does not respond in time. */
@@ -74,7 +74,10 @@ export class RolloutReporter {
     const everyMs = Math.max(MEASURE_MS_MIN, usualMs, spec.gateways)
     const measure = async (): Promise<void> => {
       const step = currentStep()
-      const measured = await workers.measure(step)
+      // A worker that hangs must not hold back the report of a fault.
+      const measured =
+        (await workers.measure(step)) ??
+        (this.#fault() === null ? null : { now: sumTraffic([]), past: sumTraffic([]) })
       if (this.#rollout !== rollout || step.attempt !== this.#attempt || measured === null) return
       // The requests of a suspended canary say nothing about the change.
       if (!canary.isSuspended)
@@ -111,6 +114,6 @@ export class RolloutReporter {
     const refused = workers.details.quarantined.find((each) => canary.has(each))
     const fault = refused ? `quarantined ${configKey(refused)}: ${refused.reason}` : canary.refusal
     if (fault !== null) return fault.slice(0, FAULT_CHARS_MAX)
-    return workers.restarts > this.#restartsBefore ? 'lost a worker in a crash' : null
+    return workers.restarts > this.#restartsBefore ? 'lost a worker in a crash or a hang' : null
   }
 }

@@ -9,6 +9,7 @@ import { PluginLoadMeter } from '../base/metrics/plugin-load.ts'
 import { FullCounters } from '../observe/events/full-counters.ts'
 import type { GatewayEvents } from '../observe/events/gateway-events.ts'
 import { FailingTargetWatch } from '../upstream/failing-targets.ts'
+import type { CrashRecovery } from '../config/crash-recovery.ts'
 import type { ConfigPipeline } from '../config/pipeline.ts'
 import type { ConfigSource } from '../config/sources/config-source.ts'
 import { checkDisk } from './disk-alarm.ts'
@@ -23,12 +24,13 @@ type MonitorParts = {
   readonly alarms: Alarms
   readonly pool: WorkerPool
   readonly pipeline: ConfigPipeline
+  readonly recovery: CrashRecovery
   readonly source: ConfigSource
   readonly events: GatewayEvents
   readonly extensions: GatewayExtensions
 }
 
-/** Checks the counters, plugins, targets and disk of a gateway at intervals, and reports its state to the source of its config. */
+/** Checks the workers, counters, plugins, targets and disk of a gateway at intervals, and reports its state to the source of its config. */
 export class GatewayMonitor {
   readonly #parts: MonitorParts
   readonly #failing: FailingTargetWatch
@@ -46,10 +48,12 @@ export class GatewayMonitor {
 
   /** One timer runs all checks. Start it in the same turn as the heartbeat to the node, so that both share a wake-up. */
   start(): void {
-    const { settings, logger, alarms, pool, events } = this.#parts
+    const { settings, logger, alarms, pool, events, recovery } = this.#parts
     const counters = new FullCounters(pool.metrics, logger, (event) => events.publish([event]))
     let disk: Promise<void> | null = null
     this.#timer = setInterval(() => {
+      pool.poll()
+      recovery.poll()
       counters.poll()
       if (this.#pluginLoad.sample(pool.metrics)) this.report('later')
       // Neither rejects. A disk that hangs must not collect calls.
@@ -100,7 +104,7 @@ export class GatewayMonitor {
       instance: pipeline.canary.instance,
       ...(pipeline.rollout.report && { rollout: pipeline.rollout.report }),
       ...(extensions.length > 0 && { extensions: Object.fromEntries(extensions) }),
-      quarantined: pipeline.quarantine.quarantined.slice(0, QUARANTINED_MAX),
+      quarantined: pipeline.quarantined.slice(0, QUARANTINED_MAX),
     }
   }
 }

@@ -41,11 +41,13 @@ type StatusParts = {
 export function createStatusSource(parts: StatusParts): StatusSource {
   const { settings, pool, pipeline, extensions, checkApplication, isStopping } = parts
   const { network } = settings
-  const hasConfig = (): boolean => pipeline.applied !== null && !pool.isExpired
+  const hasConfig = (): boolean =>
+    pipeline.applied !== null && !pool.isExpired && pool.details.lacksDefaults !== true
   return {
     ...(checkApplication !== null && { checkApplication }),
     checkExtensions: () => extensions.hooks.flatMap((hooks) => hooks.unready?.() ?? [])[0] ?? null,
     unready: () => (isStopping() ? 'GATEWAY_STOPPING' : hasConfig() ? null : 'NO_CONFIG'),
+    workers: pool,
     status: () => describeStatus(parts),
     metrics: () => formatMetrics(parts),
     targets: async () => ({ workers: pool.listening, upstreams: await pool.queryTargets() }),
@@ -79,7 +81,7 @@ async function describeStatus(parts: StatusParts): Promise<object> {
     },
     workers: pool.listening,
     routes: pool.details.routes,
-    quarantined: pipeline.quarantine.quarantined.slice(0, QUARANTINED_MAX),
+    quarantined: pipeline.quarantined.slice(0, QUARANTINED_MAX),
     alarms: alarms.list,
     targets: summarize(upstreams),
     labels: settings.labels,
@@ -99,7 +101,7 @@ async function formatMetrics(parts: StatusParts): Promise<string> {
     workers: pool.listening,
     workerRestarts: pool.restarts,
     routes: pool.details.routes,
-    quarantined: pipeline.quarantine.quarantined.length,
+    quarantined: pipeline.quarantined.length,
     alarms: alarms.list.length,
     isConnected: source.status?.isConnected ?? false,
     recordsLost: records?.dropped ?? 0,

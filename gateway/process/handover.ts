@@ -7,6 +7,7 @@ import { KeptList } from '#shared/process/kept-list.ts'
 import { hostPortText } from '#shared/process/options.ts'
 import type { UsageReport } from '#shared/protocols/usage-protocol.ts'
 import type { UsageReporter } from '../callers/quotas/usage-reporter.ts'
+import type { CrashRecovery } from '../config/crash-recovery.ts'
 import type { LastGoodFile } from '../config/last-good/last-good-file.ts'
 import type { Deliveries } from '../observe/delivery/deliveries.ts'
 import type { GatewaySettings } from './options.ts'
@@ -42,6 +43,7 @@ type HandoverParts = {
   readonly deliveries: Deliveries
   readonly services: SupervisorServices
   readonly lastGood: LastGoodFile | null
+  readonly recovery: CrashRecovery
   readonly source: {
     readonly configExpiresAtMs?: number | null
     readonly installationId?: string | undefined
@@ -72,6 +74,7 @@ export class Handover {
     const { dataDir, lastGood, pool, status } = this.#parts
     this.#parts.source.expectSuccessor?.(true)
     await lastGood?.suspend()
+    await this.#parts.recovery.suspend()
     await this.#moveTo(join(dataDir, DRAINING, String(process.pid)))
     const sockets = await pool.listSockets()
     const targets = await this.#parts.targets.handOver()
@@ -86,6 +89,7 @@ export class Handover {
   /** Returns to the data directory, after the new process has failed and ended. */
   async cancel(): Promise<void> {
     this.#parts.lastGood?.resume()
+    this.#parts.recovery.resume()
     this.#parts.targets.resume()
     this.#parts.source.expectSuccessor?.(false)
     await this.#moveTo(this.#parts.dataDir)

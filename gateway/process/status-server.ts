@@ -6,6 +6,7 @@ import { isRelayed } from '../http/relayed.ts'
 import { getListeningSocket, type ListeningSocket } from '../downstream/listening-sockets.ts'
 import { http } from '../base/node-http.ts'
 import type { Address } from './options.ts'
+import type { WorkerPool } from './worker-pool.ts'
 
 const STATUS_HEAD_BYTES_MAX = 8 * 1024
 
@@ -13,7 +14,7 @@ const STATUS_HEAD_BYTES_MAX = 8 * 1024
 const QUIET_MS = 1_000
 
 const UNREADY = {
-  NO_CONFIG: 'no config is applied',
+  NO_CONFIG: 'no usable config is applied',
   GATEWAY_STOPPING: 'the gateway is stopping',
 } as const
 
@@ -21,6 +22,7 @@ const UNREADY = {
 export type StatusSource = {
   /** Why the gateway is not ready. Null: it serves a config with a known revision. */
   readonly unready: () => keyof typeof UNREADY | null
+  readonly workers: Pick<WorkerPool, 'isStuck' | 'isResponding'>
   /** Resolves with the reason why the application of a sidecar is not ready, or null. Omitted: there is no such check. */
   readonly checkApplication?: () => Promise<string | null>
   /** Returns why an extension is not ready, or null. */
@@ -37,6 +39,8 @@ export type StatusSource = {
 
 /** These reveal nothing about the gateway, and load balancers request them with their own host names. */
 const FOR_ALL_HOSTS: readonly unknown[] = ['/healthz', '/readyz']
+
+const STUCK = 'a worker hangs, and cannot be replaced: restart the gateway'
 
 const THROUGH_GATEWAY =
   'this port serves only /healthz and /readyz to requests that come through a gateway: connect to it directly'
@@ -129,6 +133,8 @@ export class StatusServer {
   async #unready(query: URLSearchParams): Promise<string | null> {
     const reason = this.#source.unready()
     if (reason !== null) return problem(reason, UNREADY[reason])
+    if (!(await this.#source.workers.isResponding()))
+      return problem('NO_WORKER', 'no worker responds')
     const lacking = this.#source.checkExtensions?.() ?? null
     if (lacking !== null) return problem('NO_CONFIG', lacking)
     // An application may start only after its sidecar.
@@ -141,6 +147,7 @@ export class StatusServer {
   async #send(path: string, query: URLSearchParams, response: ServerResponse): Promise<void> {
     switch (path) {
       case '/healthz':
+        if (this.#source.workers.isStuck) return send(response, 503, problem('NO_WORKER', STUCK))
         send(response, 200, '{"status":"ok"}\n')
         return
       case '/readyz': {

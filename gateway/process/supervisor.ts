@@ -7,6 +7,7 @@ import { AffinityKey } from '../base/affinity-key.ts'
 import { Warnings } from '../base/warnings.ts'
 import { ConfigReplica } from '../config/config-replica.ts'
 import { ApiOwners } from '../config/api-owners.ts'
+import { CrashRecovery } from '../config/crash-recovery.ts'
 import { LabelCache } from '../config/label-cache.ts'
 import type { LocalSecrets } from '../config/local-secrets.ts'
 import { ConfigPipeline } from '../config/pipeline.ts'
@@ -89,6 +90,7 @@ export class Supervisor {
       ])
       await records?.open()
       if (pipeline.lastGood !== null) await makeOwnDirectory(settings.dataDir, logger)
+      await this.#parts.recovery.open(inherited === undefined ? 'start' : 'reload')
       await affinityKey.open()
       await startExtensions(this.#parts, this.handover)
       await startServices(this.#parts)
@@ -124,6 +126,7 @@ export class Supervisor {
 
   async #announceStop(): Promise<void> {
     this.#isStopping = true
+    this.#parts.recovery.expectExit()
     const { extensions, logger, settings } = this.#parts
     const { stopDelayMs } = settings
     if (stopDelayMs > 0) logger.info({ stopDelayMs }, 'no longer ready, but still serving')
@@ -148,6 +151,7 @@ export class Supervisor {
     const { settings, logger, monitor, pool, pipeline, source, uplink } = this.#parts
     const { services, extensions, deliveries, records } = this.#parts
     monitor.stop()
+    await this.#parts.recovery.close()
     this.#isStopping = !this.handover.isComplete
     // Open connections are served until they close. Config changes apply until then, since one may revoke a key.
     const times = this.handover.isComplete ? drainTimesAfterReload : computeDrainTimes
@@ -163,6 +167,11 @@ export class Supervisor {
     await pipeline.lastGood?.flush()
     await this.#status.close()
     logger.info({}, 'gateway has stopped')
+  }
+
+  /** See `WorkerPool.isStuck`. */
+  get isStuck(): boolean {
+    return this.#parts.pool.isStuck
   }
 
   /** Reopens the access log. */
@@ -193,17 +202,9 @@ function createParts(settings: GatewaySettings, logger: Logger, secrets: LocalSe
     logger,
     onWanted: (isWanted) => pool.recordBlocks(isWanted),
   })
-  const common = {
-    settings,
-    logger,
-    alarms,
-    warn,
-    services,
-    records,
-    deliveries,
-    events: new GatewayEvents(),
-    targets: new TargetStore(settings.dataDir, logger, (): WorkerPool => pool),
-  }
+  const events = new GatewayEvents()
+  const targets = new TargetStore(settings.dataDir, logger, (): WorkerPool => pool)
+  const common = { settings, logger, alarms, warn, services, records, deliveries, events, targets }
   const uplink: Uplink = new Uplink({ ...common, pool: () => pool })
   const pool: WorkerPool = new WorkerPool({
     ...common,
@@ -216,6 +217,7 @@ function createParts(settings: GatewaySettings, logger: Logger, secrets: LocalSe
     onChannel: (extension, port) => extensions.findHooks(extension)?.onChannel?.(port),
     whole: () => pipeline.whole(),
     onApplied: (applied) => pipeline.onApplied(applied),
+    onFault: (startedAtMs) => recovery.onFault(startedAtMs),
   })
   const report = (when?: 'later'): void => monitor.report(when)
   const pipeline: ConfigPipeline = new ConfigPipeline({
@@ -229,18 +231,23 @@ function createParts(settings: GatewaySettings, logger: Logger, secrets: LocalSe
       extensions.config.parseAndNotify(puts, deletes)
       deliveries.onConfigured()
     },
-    onApplied: (revision) => services.onApplied(revision),
+    onApplied: (revision) => {
+      services.onApplied(revision)
+      recovery.onApplied()
+    },
     onProgress: report,
   })
+  const recovery: CrashRecovery = new CrashRecovery(pipeline)
   const parts = { ...common, ownPorts, guard, affinityKey, extensions, uplink, pool, pipeline }
   const tests = new TestRequests(settings, uplink.createCalls())
-  const source = createSource({ ...parts, tests }, report)
+  const source = createSource({ ...parts, recovery, tests }, report)
   const certificates = new ServedCertificates({ pipeline, guard, sealKeys: settings.sealKeys })
-  const monitor: GatewayMonitor = new GatewayMonitor({ ...parts, source })
+  const monitor: GatewayMonitor = new GatewayMonitor({ ...parts, recovery, source })
   const { readyCheck } = settings
   const checkApplication =
     readyCheck === null ? null : applicationCheck(readyCheck, () => pool.queryTargets())
-  return { ...parts, certificates, checkApplication, labels, owners, monitor, source, tests }
+  const rest = { certificates, checkApplication, labels, owners, monitor, recovery, source, tests }
+  return { ...parts, ...rest }
 }
 
 type SourceWiring = SourceParts & {

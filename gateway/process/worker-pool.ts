@@ -87,11 +87,13 @@ export type PoolDependencies = {
   } | null
   /** Called when every listening worker has applied a step. */
   readonly onApplied: (applied: AppliedConfig, details: WorkerDetails) => void
+  /** A worker that was started at this time has crashed, or hangs. */
+  readonly onFault: (startedAtMs: number) => void
 }
 
 /**
  * The workers of a gateway. They share one port, one set of counters and one config. A single worker runs in this
- * thread. Otherwise each has its own thread, which is replaced if it dies.
+ * thread. Otherwise each has its own thread, which is replaced if it dies or hangs.
  */
 export class WorkerPool {
   readonly metrics: MetricsMemory
@@ -173,6 +175,30 @@ export class WorkerPool {
 
   get restarts(): number {
     return this.#restarts
+  }
+
+  /** Whether a worker hangs and cannot be replaced. Only a restart helps. */
+  get isStuck(): boolean {
+    return this.#links.values().some((link) => link.isStuck)
+  }
+
+  /** Whether any listening worker responds in time. Applying a config may take longer, because the whole fleet does that at once. */
+  async isResponding(): Promise<boolean> {
+    const links = [...this.#links.values()].filter((link) => link.isListening)
+    if (this.#parts.settings.workers === 1) return links.length > 0
+    const response = await within(Promise.any(links.map((link) => link.ping())), QUERY_MS_MAX)
+    return response ?? links.some((link) => link.isApplying && !link.isLate)
+  }
+
+  /** Call it regularly. Replaces the workers that hang. A single worker would block this thread too. */
+  poll(): void {
+    if (this.#parts.settings.workers === 1) return
+    for (const link of this.#links.values()) if (link.poll()) this.#onLost(link)
+  }
+
+  #onLost(link: WorkerLink): void {
+    this.#restarts += 1
+    if (link.endedFor !== 'port') this.#parts.onFault(link.startedAtMs)
   }
 
   /** Details of the newest config that all workers serve. */
@@ -415,6 +441,7 @@ export class WorkerPool {
     this.#parts.logger.error({ worker: link.index, ...result }, 'a worker cannot listen')
     this.#whenListening?.reject(new RaftwayError('INTERNAL', result.reason, { extra: result }))
     this.#whenListening = null
+    link.endedFor = 'port'
     // It is replaced, with growing delays.
     await link.terminate()
   }
@@ -465,7 +492,7 @@ export class WorkerPool {
     // A single worker ends only if it cannot start. This process would not load its code again.
     if (this.#parts.settings.workers === 1)
       this.#whenListening?.reject(new RaftwayError('INTERNAL', reason))
-    this.#restarts += 1
+    if (link.endedFor !== 'hang') this.#onLost(link)
     this.#failures += 1
     const delayMs = backoffMs(this.#failures - 1, WORKER_RESTART_MS_MIN, WORKER_RESTART_MS_MAX)
     this.#parts.logger.error({ worker: link.index, reason, delayMs }, 'a worker died')

@@ -166,7 +166,11 @@ export class WorkerPorts {
       ...this.#listeners.quarantined,
       ...this.#streams.quarantined,
     ].slice(0, QUARANTINED_MAX)
-    const details = { routes: current.table.routeCount, quarantined }
+    const details = {
+      routes: current.table.routeCount,
+      lacksDefaults: current.lacksDefaults,
+      quarantined,
+    }
     const step = this.#untold
     this.#untold = null
     onApplied(step, details)

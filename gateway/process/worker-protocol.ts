@@ -70,6 +70,8 @@ export type WorkerCalls = {
     isShared: boolean,
     inherited: readonly ListeningSocket[],
   ): Promise<Ports | { readonly code: string; readonly reason: string }>
+  /** Shows that the worker's event loop runs. */
+  ping(): void
   /** Returns the sockets of all its ports. */
   listSockets(): readonly ListeningSocket[]
   /** Makes new requests wait, or releases them. */

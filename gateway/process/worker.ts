@@ -249,6 +249,7 @@ function handleCalls(parts: Parts): WorkerCalls {
     },
     listen: (addresses, isShared, inherited) =>
       changed.then(() => withInheritedSockets(inherited, () => listen(parts, addresses, isShared))),
+    ping() {},
     listSockets: listOpenSockets,
     hold: (isHeld) => void changed.then(() => parts.hold.set(isHeld)),
     expire: (isExpired) => void changed.then(() => (parts.current.isExpired = isExpired)),

@@ -8,6 +8,7 @@ import {
   type StageResult,
 } from '../http/reply.ts'
 import { hasInternalApi } from '#shared/routing/table.ts'
+import { QUARANTINED_API } from '../base/current-table.ts'
 import { apiConnection, type ServeCall } from './forward/api-call.ts'
 import { InnerPipeline } from './forward/envelope.ts'
 import { Forwarding, maySwitchTo } from './forward/forward.ts'
@@ -47,6 +48,7 @@ const PLAIN_STAGES = STAGES.indexOf(rewriteStage) + 1
 
 const CHECK_FAILED = errorReply('INTERNAL.check')
 const CLOSED = errorReply('ROUTE_CLOSED')
+const QUARANTINED = errorReply('QUARANTINED')
 const NO_SECRET = errorReply('SECRET_UNAVAILABLE')
 const NO_UPSTREAM = errorReply('INTERNAL.no-upstream')
 
@@ -212,7 +214,9 @@ function availableStage(
   { current, secrets }: RequestServices,
 ): StageResult {
   if (route === null) return undefined
-  if (route.traits.closedBecause !== null) return withReason(CLOSED, route.traits.closedBecause)
+  const { closedBecause } = route.traits
+  if (closedBecause !== null)
+    return closedBecause === QUARANTINED_API ? QUARANTINED : withReason(CLOSED, closedBecause)
   const missing = secrets.findMissing(current.table, route)
   if (missing === null) return undefined
   return withReason(NO_SECRET, `the Secret "${missing}" does not exist`)

@@ -213,6 +213,12 @@ export const ACCESS_ERRORS = {
     retry: 'same',
     title: 'A plugin is misconfigured',
   },
+  QUARANTINED: {
+    status: 503,
+    blame: 'raftway',
+    retry: 'same',
+    title: 'The gateway has closed the API',
+  },
   ROUTE_CLOSED: {
     status: 503,
     blame: 'raftway',

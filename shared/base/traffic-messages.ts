@@ -125,6 +125,7 @@ export const TRAFFIC_MESSAGES = {
   IDENTITY_UNAVAILABLE: 'the caller cannot be authenticated right now',
   LOGIN_REQUIRED: 'login is required',
   LOGIN_FAILED: 'the login failed: try again',
+  QUARANTINED: 'the API is not available on this gateway',
   ROUTE_CLOSED: 'the route is not available',
   SECRET_UNAVAILABLE: 'a secret that the route needs is not available',
   'PLUGIN_UNUSABLE.secret': 'a secret that the route needs cannot be used',

@@ -164,7 +164,7 @@ export type Definition = DefinitionInput & {
   readonly revision: number
   /** The revision that created it. A replacement keeps it, a deletion does not. */
   readonly createdRevision: number
-  /** Only in what gateways receive: the routes of an API that break a rule for teams, by index. They respond with 503. */
+  /** Only in gateways: the routes of an API that break a rule for teams or are quarantined, by index. They respond with 503. */
   readonly closed?: { readonly routes: readonly number[]; readonly reason: string }
 }
 

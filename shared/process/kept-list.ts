@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import { writeFileSync } from 'node:fs'
 import { mkdir, readFile, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { describeError } from '../base/errors.ts'
@@ -50,13 +51,25 @@ export class KeptList<T> {
   /** Replaces the list. Never rejects: a failure is logged once, and retried until a write succeeds. */
   write(items: readonly T[]): Promise<void> {
     if (items.length === 0) return this.clear()
-    const json = JSON.stringify(items)
+    const text = encode(items)
     return this.#after(async (attempt) => {
       // A retry must not recreate a directory that was removed after the process stopped using it.
       if (attempt === 'first') await mkdir(dirname(this.#path), { recursive: true })
-      await replaceFile(this.#path, `${hash('sha256', json)}\n${json}\n`)
+      await replaceFile(this.#path, text)
       this.#isThere = true
     })
+  }
+
+  /** Replaces the list at once, for a process that is exiting. Never throws. */
+  writeBeforeExit(items: readonly T[]): void {
+    try {
+      writeFileSync(this.#path, encode(items))
+    } catch (error) {
+      this.#logger.error(
+        { path: this.#path, reason: describeError(error) },
+        `${this.#what}: not saved`,
+      )
+    }
   }
 
   /** Empties the list. */
@@ -89,4 +102,9 @@ export class KeptList<T> {
       this.#retry = setTimeout(() => void this.#after(work, 'retry'), RETRY_MS).unref()
     }
   }
+}
+
+function encode(items: readonly unknown[]): string {
+  const json = JSON.stringify(items)
+  return `${hash('sha256', json)}\n${json}\n`
 }

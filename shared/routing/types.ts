@@ -310,7 +310,7 @@ export type RoutingChange =
 /** An issue that involves other definitions. `path` begins at the definition: `spec.routes.0.upstream`. */
 export type CompileIssue = Issue & { readonly kind: Kind; readonly name: string }
 
-/** A definition that cannot be used here. Its last good version, if any, stays active. */
+/** A definition that cannot be used here. Its last good version may stay active. */
 export type QuarantinedDefinition = {
   readonly kind: Kind
   readonly name: string

@@ -106,7 +106,7 @@ test('a Consumer that this version does not understand is quarantined, and its l
   await node.put(guarded(), consumer('ada', 'first'))
   const gateway = await start()
   await node.reported(1)
-  const { spec } = consumer('ada', 'second')
+  const { spec } = consumer('ada', 'first')
   const later = { kind: 'Consumer', name: 'ada', spec: { ...spec, hours: 'nine to five' } }
   const { quarantined } = await node.reported(await node.putUnchecked(later))
   expect(quarantined).toMatchObject([{ kind: 'Consumer', name: 'ada' }])
@@ -120,6 +120,13 @@ test('a Consumer that this version does not understand is quarantined, and its l
   const again = await start()
   expect(await statuses(again, 'first')).toEqual(new Set(['200']))
   expect(await statuses(again, 'second')).toEqual(new Set(['401']))
+
+  // It does not outlive a revocation.
+  await node.reconnect()
+  const rotated = { ...later, spec: { ...later.spec, ...consumer('ada', 'second').spec } }
+  await node.reported(await node.putUnchecked(rotated))
+  for (const key of ['first', 'second'])
+    expect(await statuses(again, key)).toEqual(new Set(['401']))
 })
 
 test('a Consumer whose HMAC secret cannot be decrypted is reported, and its keys still work', async () => {

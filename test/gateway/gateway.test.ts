@@ -495,7 +495,7 @@ test('a node that never sends its changes does not stop the service', async () =
   expect((await ask(gateway, '/a')).status).toBe(200)
 })
 
-test('a damaged last-good file is refused, the previous one is used, and both are reported', async () => {
+test('a damaged last-good file is refused and reported, and no older config is used', async () => {
   const a = await target('a')
   await node.put(api('a', '/a', targets(a.url)))
   const first = await start(ONE_WORKER)
@@ -511,10 +511,9 @@ test('a damaged last-good file is refused, the previous one is used, and both ar
   bytes[bytes.length - 20] = bytes[bytes.length - 20]! ^ 1
   await writeFile(path, bytes)
   const third = await start(ONE_WORKER)
-  expect((await ask(third, '/a')).status).toBe(200)
-  expect((await ask(third, '/b')).status).toBe(404)
+  expect((await ask(third, '/a')).status).toBe(503)
   const status = await statusOf(third)
-  expect(status.revision).toBe(1)
+  expect(status.revision).toBe(0)
   expect(status.lastGood.notices[0]).toMatch(/^last-good\.json was refused: its checksum/)
 })
 

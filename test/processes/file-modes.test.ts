@@ -95,7 +95,7 @@ test('a gateway makes its data directory private, but log shippers may read its 
   const gateway = await fleet.gateway(options)
   await gateway.ready()
   await eventually('the config is kept', async () =>
-    (await modesIn(gateway.dataDir)).has('last-good.previous.json') ? true : null,
+    (await modesIn(gateway.dataDir)).has('last-good.changes') ? true : null,
   )
   const names = [...(await modesIn(gateway.dataDir)).keys()]
   expect(names).toEqual(expect.arrayContaining(['gateway.pem', 'last-good.json']))

@@ -89,7 +89,7 @@ test('a token is exchanged at the login server, and a gateway without the plugin
     { error: { code: 'TOKEN_NOT_SWAPPED' } },
   ])
 
-  expect((await call(without.traffic)).status).toBe(404)
+  expect((await call(without.traffic)).status).toBe(503)
   const { body } = await call(`${without.url}/status`)
   expect(JSON.stringify(body['quarantined'])).toContain('token-exchange')
 })

@@ -141,7 +141,7 @@ test('a reload runs the program that is installed now, and the old process stays
   await eventually('the save', async () => (await readFile(saved, 'utf8')).includes('/later'))
 
   await fleet.nodes[0]?.kill('SIGKILL')
-  const forgetful = `for (const name of ['', '.previous']) fs.rmSync('${gateway.dataDir}/last-good' + name + '.json')`
+  const forgetful = `fs.rmSync('${saved}')`
   await writeFile(program, `import fs from 'node:fs'\n${forgetful}\n${working}`)
   expect(await tryReload(gateway)).toMatchObject({
     exit: 1,

@@ -1,19 +1,16 @@
 import { createHash } from 'node:crypto'
-import { constants } from 'node:fs'
 import {
   appendFile,
-  copyFile,
   mkdir,
   open,
   rename,
+  rm,
+  stat,
   writeFile,
   type FileHandle,
 } from 'node:fs/promises'
-import { createReadStream } from 'node:fs'
-import { rm } from 'node:fs/promises'
-import { text as streamText } from 'node:stream/consumers'
 import { join } from 'node:path'
-import { ifExists, hasCode, syncDirectory } from '#shared/process/files.ts'
+import { syncDirectory } from '#shared/process/files.ts'
 import { describeError } from '#shared/base/errors.ts'
 import { Alarms } from '#shared/base/alarms.ts'
 import type { Logger } from '#shared/base/logger.ts'
@@ -28,7 +25,7 @@ import {
   withChecksum,
   type LastGoodChange,
 } from './last-good-format.ts'
-import { readBase, readChanges } from './last-good-reading.ts'
+import { readBase, readChanges, readFileHeader } from './last-good-reading.ts'
 import { DEFAULT_GROUP } from '#shared/base/groups.ts'
 import type { LocalSecrets } from '../local-secrets.ts'
 import { yieldToEventLoop } from '#shared/process/slices.ts'
@@ -62,6 +59,8 @@ export type SavedConfig = {
 export type LoadedConfig = Omit<SavedConfig, 'texts' | 'consumerStore'> & {
   /** Written by this version: all definitions except `refused` have passed these schemas. */
   readonly isTrusted: boolean
+  /** When the file was last rewritten, in milliseconds since 1970. */
+  readonly savedAtMs: number
   /** The definitions as in the file, one per line. Null if some were changed since. */
   readonly bytes: Uint8Array | null
   /** Parses the definitions. With many of them that takes long, so other work can start first. */
@@ -85,11 +84,8 @@ const PUTS_PER_CHANGE_MAX = 1_000
 
 /**
  * The config on disk, so that a gateway can start without a control plane. Saved some time after each swap, without
- * blocking anything. A small config is written as a whole, otherwise the changes are appended to a second file. The
- * previous pair of files is kept in case the new one is damaged.
- *
- *   last-good.json            last-good.changes            loaded first
- *   last-good.previous.json   last-good.previous.changes   loaded if the first pair is damaged
+ * blocking anything. A small config is written as a whole, otherwise the changes are appended to a second file:
+ * `last-good.json` and `last-good.changes`. No older config is kept, because it may accept a revoked key.
  */
 export class LastGoodFile {
   readonly #directory: string
@@ -101,11 +97,7 @@ export class LastGoodFile {
   readonly #notices: string[] = []
   #waiting: LastGoodChange[] = []
   #mustRewrite = true
-  /** The files contain definitions that the gateway must no longer have. */
-  #mustErase = false
   #savedKeyId: SavedConfig['keyId']
-  /** `last-good.json` exists but cannot be read. */
-  #isDamaged = false
   /** Another process owns the files. */
   #isSuspended = false
   #baseBytes = 0
@@ -139,22 +131,27 @@ export class LastGoodFile {
   }
 
   /**
-   * Loads the newest undamaged config, or returns null. Its Consumers are then in the store, which must be empty
+   * Loads the config. Null if it is missing or damaged. Its Consumers are then in the store, which must be empty
    * before. Damage is logged and kept in `notices`.
    */
   async load(consumerStore: ConsumerStore): Promise<LoadedConfig | null> {
-    for (const name of ['last-good', 'last-good.previous']) {
-      const group = await groupOfFile(this.#path(`${name}.json`))
-      if (group !== null && group !== this.#owner.group) {
-        this.#note(`${name}.json was deleted: it is for the group ${group}`)
-        for (const end of ['json', 'changes'])
-          await rm(this.#path(`${name}.${end}`), { force: true }).catch(() => {})
-        continue
-      }
-      const loaded = await this.#loadOne(name, consumerStore)
-      if (loaded !== null) return loaded
-    }
+    const group = (await readFileHeader(this.#path('last-good.json')))?.group ?? this.#owner.group
+    if (group === this.#owner.group) return this.#read(consumerStore)
+    this.#note(`last-good.json was deleted: it is for the group ${group}`)
+    for (const name of ['last-good.json', 'last-good.changes'])
+      await rm(this.#path(name), { force: true }).catch(() => {})
     return null
+  }
+
+  /** Returns the cluster and the revision of the config without loading or verifying it. Null without one. */
+  async readPosition(): Promise<{ clusterId: string | null; revision: number } | null> {
+    const header = await readFileHeader(this.#path('last-good.json'))
+    if (header?.group !== this.#owner.group) return null
+    let { revision } = header
+    await readChanges(this.#path('last-good.changes'), header.sha256, (change) => {
+      revision = change.revision
+    })
+    return { clusterId: header.clusterId ?? null, revision }
   }
 
   /**
@@ -169,10 +166,11 @@ export class LastGoodFile {
     this.#timer ??= setTimeout(() => this.#save(), Math.max(0, LAST_GOOD_SAVE_MS - sinceMs))
   }
 
-  /** Definitions have left the config. Like `changed`, but also removes them from the previous files. */
-  shrunk(): void {
-    this.#mustErase = true
-    this.changed(null)
+  /** Resolves after an attempt to save the changes up to now. */
+  async whenSaved(): Promise<void> {
+    await this.#saving
+    if (this.#timer !== null) this.#save()
+    await this.#saving
   }
 
   /** Saves all pending changes, and ends the retries of a failed save. */
@@ -246,23 +244,11 @@ export class LastGoodFile {
   async #rewrite(config: SavedConfig): Promise<void> {
     // The store keeps changing during the write, so hold its records.
     const letGo = config.consumerStore?.hold()
-    const mustErase = this.#mustErase
-    this.#mustErase = false
     try {
       await this.#writeBase(config)
-      if (mustErase) await this.#erasePrevious()
-    } catch (error) {
-      this.#mustErase ||= mustErase
-      throw error
     } finally {
       letGo?.()
     }
-  }
-
-  /** Replaces the previous pair with a copy of the new file. */
-  async #erasePrevious(): Promise<void> {
-    await rm(this.#path('last-good.previous.changes'), { force: true })
-    await copyFile(this.#path('last-good.json'), this.#path('last-good.previous.json'))
   }
 
   async #writeBase(config: SavedConfig): Promise<void> {
@@ -298,56 +284,39 @@ export class LastGoodFile {
     } finally {
       await file.close()
     }
-    await this.#replace(temporary, sha256)
+    // After a crash in between, the old changes do not match the checksum, and are ignored.
+    await rename(temporary, this.#path('last-good.json'))
+    await syncDirectory(this.#directory)
+    await writeFile(this.#path('last-good.changes'), changesHeader(sha256), { flush: true })
+    await syncDirectory(this.#directory)
     this.#changesBytes = 0
   }
 
-  /** Replaces the files. A crash at any time leaves one complete pair, if there was one before. */
-  async #replace(temporary: string, sha256: string): Promise<void> {
-    const path = (name: string): string => this.#path(name)
-    // A damaged file must not replace its intact predecessor.
-    if (!this.#isDamaged) {
-      await ifExists(rename(path('last-good.changes'), path('last-good.previous.changes')))
-      await ifExists(rename(path('last-good.json'), path('last-good.previous.json')))
-    }
-    this.#isDamaged = false
-    await rename(temporary, path('last-good.json'))
-    await writeFile(path('last-good.changes'), changesHeader(sha256), { flush: true })
-    // The first save has no predecessor, so its copy becomes the previous file.
-    await copyFile(
-      path('last-good.json'),
-      path('last-good.previous.json'),
-      constants.COPYFILE_EXCL,
-    ).catch((error: unknown) => {
-      if (!hasCode(error, 'EEXIST')) throw error
-    })
-    await syncDirectory(this.#directory)
-  }
-
-  async #loadOne(name: string, consumerStore: ConsumerStore): Promise<LoadedConfig | null> {
-    const decoded = await readBase(this.#path(`${name}.json`), consumerStore)
+  async #read(consumerStore: ConsumerStore): Promise<LoadedConfig | null> {
+    const decoded = await readBase(this.#path('last-good.json'), consumerStore)
     if (decoded === null) return null
     if (!decoded.ok) {
-      this.#note(`${name}.json was refused: ${decoded.reason}`)
-      if (name === 'last-good') this.#isDamaged = true
+      this.#note(`last-good.json was refused: ${decoded.reason}`)
       return null
     }
     const { header, definitions, inForce } = decoded.content
     let last: Pick<LastGoodChange, 'revision' | 'hash'> = header
     const others: LastGoodChange[] = []
-    const beside = await readChanges(this.#path(`${name}.changes`), header.sha256, (change) => {
+    const beside = await readChanges(this.#path('last-good.changes'), header.sha256, (change) => {
       last = { revision: change.revision, hash: change.hash }
       const other = amendStore(consumerStore, change)
       if (other.puts.length + other.deletes.length > 0) others.push(other)
     })
-    const { isWhole, bytes } = beside
-    if (!isWhole) {
-      const { revision } = last
-      this.#note(
-        `${name}.changes is damaged after revision ${revision}; the changes up to there are used`,
-      )
+    const { end, bytes } = beside
+    const damage = `last-good.changes is damaged after revision ${last.revision}`
+    if (end === 'damaged') {
+      this.#note(`${damage}, so the stored config was refused`)
+      for (const id of consumerStore.allStanding())
+        consumerStore.amend(consumerStore.nameOf(id), null)
+      return null
     }
-    if (name === 'last-good' && isWhole && header.version === VERSION) {
+    if (end === 'torn') this.#note(`${damage}; the changes up to there are used`)
+    if (end === 'whole' && header.version === VERSION) {
       this.#mustRewrite = bytes === null
       this.#savedKeyId = header.keyId
       this.#baseBytes = decoded.bytes
@@ -360,6 +329,7 @@ export class LastGoodFile {
       hash: last.hash,
       inForce: new Map(splitLines(inForce).map((text) => [keyOfText(text), text])),
       refused: new Map(header.refused),
+      savedAtMs: (await stat(this.#path('last-good.json'))).mtimeMs,
       isTrusted: header.version === VERSION,
       bytes: others.length === 0 ? definitions : null,
       readTexts: () => mergedTexts(splitLines(definitions), others),
@@ -380,12 +350,6 @@ export class LastGoodFile {
 
 /** Notices for `/status`. The oldest is dropped first. */
 const NOTICES_MAX = 16
-
-/** Reads the group from the start of the header. Null if that is not possible. */
-async function groupOfFile(path: string): Promise<string | null> {
-  const start = await streamText(createReadStream(path, { end: 1_023 })).catch(() => '')
-  return /^\{"format":1,[^\n]*?"group":"([a-z0-9.-]+)"/.exec(start)?.[1] ?? null
-}
 
 /** Writes the header and the lines piece by piece, so that the process can do other work in between. */
 async function writeTexts(

@@ -96,7 +96,8 @@ function withSum(json: string): string {
   return `${hash('sha256', json).slice(0, 16)} ${json}\n`
 }
 
-function unsummed(line: string): string | null {
+/** Returns a line of the changes file without its checksum. Null if it is damaged. */
+export function unsummed(line: string): string | null {
   const json = line.slice(17)
   return line === withSum(json).slice(0, -1) ? json : null
 }

@@ -1,3 +1,4 @@
+import { createReadStream } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { createHash } from 'node:crypto'
 import { ifExists } from '#shared/process/files.ts'
@@ -9,6 +10,7 @@ import {
   changesHeader,
   decodeChange,
   readHeader,
+  unsummed,
   type LastGoodChange,
   type LastGoodHeader,
 } from './last-good-format.ts'
@@ -64,8 +66,25 @@ export async function readBase(
   }
 }
 
-/** Result of reading a changes file. `isWhole`: no damaged line. `bytes`: null if the file does not exist. */
-export type ReadChanges = { readonly isWhole: boolean; readonly bytes: number | null }
+/** Reads only the header of a last-good file, and does not verify it. Null if that is not possible. */
+export async function readFileHeader(path: string): Promise<LastGoodHeader | null> {
+  let start = ''
+  try {
+    for await (const piece of createReadStream(path, 'utf8')) {
+      start += piece
+      if (piece.includes('\n')) break
+    }
+  } catch {
+    return null
+  }
+  return readHeader(start.slice(0, start.indexOf('\n')))
+}
+
+/** Result of reading a changes file. `torn`: a crash has interrupted the last write. `bytes`: null if no file belongs to the base. */
+export type ReadChanges = {
+  readonly end: 'whole' | 'torn' | 'damaged'
+  readonly bytes: number | null
+}
 
 /**
  * Reads the changes that belong to the file with checksum `base`, in order, up to the first damaged line. A crash may
@@ -77,14 +96,18 @@ export async function readChanges(
   onChange: (change: LastGoodChange) => void,
 ): Promise<ReadChanges> {
   const file = await ifExists(open(path, 'r'))
-  if (file === null) return { isWhole: true, bytes: null }
+  if (file === null) return { end: 'whole', bytes: null }
   const header = changesHeader(base).slice(0, -1)
   const lines = new LineSplitter(CHANGE_BYTES_MAX)
   let [count, bytes] = [0, 0]
+  let isOfOtherBase = false
   const take = (bytes: Buffer): boolean => {
     const line = bytes.toString()
     count += 1
-    if (count === 1) return line === header
+    if (count === 1) {
+      isOfOtherBase = line !== header && unsummed(line) !== null
+      return line === header
+    }
     const change = decodeChange(line)
     if (change !== null) onChange(change)
     return change !== null
@@ -92,9 +115,10 @@ export async function readChanges(
   try {
     for await (const piece of file.createReadStream({ autoClose: false })) {
       bytes += (piece as Buffer).length
-      if (!lines.push(piece as Buffer, take)) return { isWhole: false, bytes }
+      if (lines.push(piece as Buffer, take)) continue
+      return isOfOtherBase ? { end: 'whole', bytes: null } : { end: 'damaged', bytes }
     }
-    return { isWhole: lines.waiting === 0, bytes }
+    return { end: lines.waiting === 0 ? 'whole' : 'torn', bytes: count === 0 ? null : bytes }
   } finally {
     await file.close()
   }

@@ -2,6 +2,7 @@ import type { Validity } from '#shared/definitions/certificate-expiry.ts'
 import type { Alarms } from '#shared/base/alarms.ts'
 import type { Logger } from '#shared/base/logger.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
+import type { CrashRecovery } from '../crash-recovery.ts'
 import type { ConfigPipeline } from '../pipeline.ts'
 import type { ConnectionStatus } from './follower.ts'
 
@@ -51,6 +52,7 @@ export type SourceParts = {
   readonly logger: Logger
   readonly alarms: Alarms
   readonly pipeline: ConfigPipeline
+  readonly recovery: CrashRecovery
 }
 
 /** Returns the scheme of a value of `--definitions`. Null for a path. */

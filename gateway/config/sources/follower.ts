@@ -69,6 +69,8 @@ export type FollowerSink = {
   onHold?(isHeld: boolean): void
   /** The stored config is too old to be served, or a node has replaced it. Optional. */
   onExpired?(isExpired: boolean): void
+  /** The replica has the config of the watched node. Optional. */
+  onCaughtUp?(): void
   /** No node can be watched. The gateway keeps trying. Optional. */
   onAlone?(): void
   /** The cluster's session affinity key. Optional. */
@@ -130,6 +132,8 @@ export class ConfigFollower {
   /** Addresses whose last watch had a link. */
   readonly #linked = new Set<string>()
   #needsSnapshot = false
+  /** No watch opens until it resolves. */
+  #pause: Promise<void> | null = null
   /** Why the watched node may miss changes. Null while it follows the cluster. */
   #stale: string | null = null
   /** Start of the last outage of all nodes that was logged as a warning. */
@@ -162,7 +166,10 @@ export class ConfigFollower {
       typeof stored?.ageMaxMs === 'number'
         ? new StoredConfigAge({ ...stored, ageMaxMs: stored.ageMaxMs, replica, logger, onExpired })
         : null
-    const onCaughtUp = () => this.#age?.refresh()
+    const onCaughtUp = (): void => {
+      this.#age?.refresh()
+      sink.onCaughtUp?.()
+    }
     this.#catchUp = new CatchUp({ hold: (isHeld) => sink.onHold?.(isHeld), onCaughtUp, logger })
     this.#access =
       options.access ?? new ControlAccess({ name, dataDir: '', token: null, ca: null, logger })
@@ -200,7 +207,9 @@ export class ConfigFollower {
     this.#useMembers()
   }
 
-  start(): void {
+  /** `snapshot`: the replica has a revision, but not its definitions. */
+  start(first: 'changes' | 'snapshot' = 'changes'): void {
+    this.#needsSnapshot = first === 'snapshot'
     const { logger } = this.#options
     this.#firstWord = new StartupWarning({
       logger,
@@ -212,6 +221,18 @@ export class ConfigFollower {
     })
     this.#catchUp.started(this.#replica.revision)
     this.#connect()
+  }
+
+  /** Closes the watch while `restore` fills the replica, and then continues from its revision. */
+  async pauseFor(restore: () => Promise<void>): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    this.#pause = promise
+    this.#search.end()
+    if (this.#stream !== null) this.#moveTo(this.#at)
+    await restore()
+    this.#needsSnapshot = false
+    this.#pause = null
+    resolve()
   }
 
   /** Clients can connect from now on. */
@@ -330,6 +351,7 @@ export class ConfigFollower {
 
   #watch(url: string): void {
     if (this.#isStopped) return
+    if (this.#pause !== null) return void this.#pause.then(() => this.#watch(url))
     let reader: WatchReader | ConfigComparison | null = null
     let isTrusted = false
     const { token } = this.#access
@@ -439,6 +461,7 @@ export class ConfigFollower {
         this.#failures = 0
         this.#needsSnapshot = false
         this.#sink.onDelta(result.delta, isTrusted)
+        if (result.delta.isSnapshot) this.#sink.onCaughtUp?.()
         if (this.#stale === null) this.#age?.refresh()
         return true
       case 'alive':

@@ -13,6 +13,8 @@ import { ConfigFollower, type FollowerOptions, type FollowerSink } from './follo
 
 /** How long a gateway that never had a config waits to learn whether the nodes store analytics. */
 const FIRST_QUERY_MS_MAX = 1_000
+/** After a failed start: how long a snapshot that has begun may take, before the stored config is loaded. */
+const SNAPSHOT_MS_MAX = 60_000
 
 type NodeSourceParts = SourceParts & {
   readonly settings: Omit<AccessDependencies, 'logger'> &
@@ -35,12 +37,14 @@ type NodeSourceParts = SourceParts & {
 /** Follows the nodes, starting from the last good config, and connects the uplink to the watched one. */
 export class NodeSource implements ConfigSource {
   readonly #parts: NodeSourceParts
-  /** Resolves when no node can be watched. */
+  /** Resolves when no node can be followed. */
   readonly #alone = Promise.withResolvers<void>()
   #installation: Installation | null = null
   #access: ControlAccess | null = null
   #follower: ConfigFollower | null = null
   #clusterId: string | null = null
+  /** The stored config may have ended the last start, so it is loaded only if no node sends one. */
+  #isRestoreDeferred = false
 
   constructor(parts: NodeSourceParts) {
     this.#parts = parts
@@ -63,10 +67,13 @@ export class NodeSource implements ConfigSource {
   }
 
   async open(inherited?: InheritedState): Promise<void> {
-    const { settings, logger, alarms, pipeline, uplink } = this.#parts
+    const { settings, logger, alarms, pipeline, recovery, uplink } = this.#parts
     const { name, dataDir, storedConfigAgeMaxMs: ageMaxMs } = settings
     const { replica } = pipeline
-    await pipeline.restore()
+    const stored = recovery.hasLastStartFailed ? await pipeline.lastGood?.readPosition() : null
+    this.#isRestoreDeferred = Boolean(stored)
+    if (stored) replica.assume(stored)
+    else await pipeline.restore()
     const access = new ControlAccess({ ...settings, logger, alarms })
     this.#access = access
     await uplink.open(access)
@@ -86,12 +93,26 @@ export class NodeSource implements ConfigSource {
   async start(): Promise<void> {
     const { pipeline, deliveries } = this.#parts
     // The follower may hold the first requests back. Its first message comes later, so the workers can load their code meanwhile.
-    this.#follower?.start()
+    this.#follower?.start(this.#isRestoreDeferred ? 'snapshot' : 'changes')
     if (!pipeline.isEmpty) return
     // A gateway that never had a config opens its ports when it has one, so that its first requests find their routes.
     await pipeline.waitForFirstStep(this.#alone.promise)
+    if (this.#isRestoreDeferred) await this.#restoreIfEmpty()
     // Otherwise the first requests would have no records.
     await Promise.race([deliveries.whenProbed(), sleep(FIRST_QUERY_MS_MAX, null, { ref: false })])
+  }
+
+  async #restoreIfEmpty(): Promise<void> {
+    const { pipeline } = this.#parts
+    const { replica, validator } = pipeline
+    const endMs = performance.now() + SNAPSHOT_MS_MAX
+    while (replica.isReceiving && this.status?.isConnected && performance.now() < endMs)
+      await sleep(100)
+    if (!pipeline.isEmpty || !validator.isIdle) return
+    await this.#follower?.pauseFor(() => {
+      replica.assume(null)
+      return pipeline.restore()
+    })
   }
 
   listening(): void {
@@ -115,15 +136,17 @@ export class NodeSource implements ConfigSource {
   }
 
   #createHandlers(): FollowerSink {
-    const { handlers, pipeline, uplink, onCluster } = this.#parts
+    const { handlers, pipeline, recovery, uplink, onCluster } = this.#parts
     return {
       ...handlers,
       onDelta: (delta, isTrusted) => pipeline.receive(delta, isTrusted ? ALL_VALID : null),
       onSkipped: () => pipeline.onSkipped(),
+      onCaughtUp: () => recovery.onCaughtUp(),
       onConnection: ({ isConnected, clusterId, needsConfirmation, url }, link) => {
         // An unconfirmed cluster gets no usage, counts, keys or records: they belong to the config that is served.
         const node = isConnected && !needsConfirmation ? url : null
         if (node !== null) pipeline.source = 'control-plane'
+        if (needsConfirmation) this.#alone.resolve()
         pipeline.rollout.connectionChanged(node !== null)
         uplink.follow(node, link)
         if (clusterId === this.#clusterId) return

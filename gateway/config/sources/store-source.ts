@@ -70,19 +70,25 @@ type StoreSourceParts = SourceParts & {
 
 /** Follows a URL through the extension that knows its scheme. */
 export function createStoreSource(url: string, parts: StoreSourceParts): ConfigSource {
-  const { settings, logger, alarms, services, pipeline } = parts
+  const { settings, logger, alarms, services, pipeline, recovery } = parts
   let store: DefinitionSource | null = null
   return {
     get status() {
       return store?.status ?? null
     },
     async open() {
-      await pipeline.restore()
+      const { hasLastStartFailed } = recovery
+      if (!hasLastStartFailed) await pipeline.restore()
       const { dataDir, group, sealKeys } = settings
-      const adopt = (config: SourcedConfig): Promise<void> => replaceConfig(pipeline, config)
+      let tail = Promise.resolve()
+      const enqueue = (load: () => Promise<void>): Promise<void> => (tail = tail.then(load, load))
+      const adopt = (config: SourcedConfig): Promise<void> =>
+        enqueue(() => replaceConfig(pipeline, config)).then(() => recovery.onCaughtUp())
       store = await openStore({ url, dataDir, group, sealKeys, logger, alarms, adopt }, services)
       // Even with a last good config, which may still accept a revoked key.
       await pipeline.waitForFirstStep(store.start())
+      if (hasLastStartFailed)
+        await enqueue(async () => (pipeline.isEmpty ? pipeline.restore() : undefined))
     },
     stop: async () => store?.stop(),
   }

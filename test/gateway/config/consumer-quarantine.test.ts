@@ -46,7 +46,13 @@ class Served {
       consumerStore.offer(bytes, 0, bytes.length)
     }
     consumerStore.settle()
-    const loaded = { ...config, isTrusted: true, bytes: null, readTexts: () => config.texts }
+    const loaded = {
+      ...config,
+      isTrusted: true,
+      savedAtMs: 0,
+      bytes: null,
+      readTexts: () => config.texts,
+    }
     this.#step += 1
     this.config.restoreConsumers(loaded, check, this.#step)
     this.config.restore(loaded, check)
@@ -65,6 +71,8 @@ class Served {
 }
 
 const a = (key: string): string => consumerText('a', { keys: [key] })
+/** A later version with the key 1. */
+const SAME_KEY = consumerText('a', { keys: ['1'] }, 7)
 const B = consumerText('b', { keys: ['b'] })
 
 test('after a change only the new key of a Consumer is valid', () => {
@@ -77,14 +85,14 @@ test('after a change only the new key of a Consumer is valid', () => {
   expect(served.good('1', '2', 'b')).toEqual(['b'])
 })
 
-test('a refused version is not used: the last good one stays until there is a new one', () => {
+test('a refused version is not used: the last good one stays while it has the same credentials', () => {
   const served = new Served()
   served.move([a('1'), B])
-  served.move([a('2'), B], 'a')
+  served.move([SAME_KEY, B], 'a')
   expect(served.good('1', '2')).toEqual(['1'])
   expect(served.config.quarantined).toEqual([{ kind: 'Consumer', name: 'a', reason: 'too new' }])
   served.move([a('3'), B], 'a')
-  expect(served.good('1', '2', '3')).toEqual(['1'])
+  expect(served.good('1', '2', '3')).toEqual([])
   served.move([a('4'), B])
   expect(served.good('1', '2', '3', '4')).toEqual(['4'])
   expect(served.config.quarantined).toEqual([])
@@ -93,7 +101,7 @@ test('a refused version is not used: the last good one stays until there is a ne
 test('a refused Consumer that is deleted is gone, with its last good version', () => {
   const served = new Served()
   served.move([a('1'), B])
-  served.move([a('2'), B], 'a')
+  served.move([SAME_KEY, B], 'a')
   served.move([B])
   expect(served.good('1', '2', 'b')).toEqual(['b'])
   expect(served.config.saved()?.inForce.size).toBe(0)
@@ -111,7 +119,7 @@ test('a Consumer that was never valid has no older version', () => {
 test('after a restart the same Consumers are served', () => {
   const before = new Served()
   before.move([a('1'), B])
-  before.move([a('2'), B], 'a')
+  before.move([SAME_KEY, B], 'a')
   const served = new Served()
   served.restore(before)
   expect(served.good('1', '2', 'b')).toEqual(['1', 'b'])

@@ -17,7 +17,13 @@ function createServed(): Served {
 }
 
 function text(name: string, revision: number): string {
-  return JSON.stringify({ kind: 'Api', name, spec: {}, revision, createdRevision: 1 })
+  return JSON.stringify({
+    kind: 'Api',
+    name,
+    spec: { routes: [{ path: '/' }] },
+    revision,
+    createdRevision: 1,
+  })
 }
 
 function move({ replica }: Served, ...texts: readonly string[]): Delta {
@@ -35,7 +41,7 @@ function step(
   texts: readonly string[],
   reasons: ReadonlyMap<string, string> = new Map(),
 ): object {
-  const { puts, deletes } = served.quarantine.step(1, move(served, ...texts), reasons)
+  const { puts, deletes } = served.quarantine.step(1, move(served, ...texts), reasons, () => null)
   return { puts, deletes }
 }
 

@@ -17,6 +17,7 @@ async function startStatus(...given: readonly string[]): Promise<number> {
   const told = { secret: 'of the gateway' }
   const server = new StatusServer({
     unready: () => null,
+    workers: { isStuck: false, isResponding: async () => true },
     status: async () => told,
     metrics: async () => JSON.stringify(told),
     targets: async () => told,

@@ -94,33 +94,28 @@ test('without a saved config nothing is loaded, and nothing is reported as damag
   expect(await load()).toEqual({ loaded: null, notices: [] })
 })
 
-test('the previous file is kept', async () => {
+test('no previous file is kept', async () => {
   await save(FIRST, SECOND)
-  expect((await readdir(directory)).toSorted()).toEqual([
-    'last-good.changes',
-    'last-good.json',
-    'last-good.previous.changes',
-    'last-good.previous.json',
-  ])
-  const previous = decodeLastGood(await readFile(join(directory, 'last-good.previous.json')))
-  expect(previous.ok && previous.content.header.revision).toBe(3)
+  expect((await readdir(directory)).toSorted()).toEqual(['last-good.changes', 'last-good.json'])
 })
 
-test('the first file has a copy as its predecessor', async () => {
+test('the changes of an earlier file are ignored, as after a crash during a save', async () => {
   await save(FIRST)
-  await writeFile(join(directory, 'last-good.json'), 'damage')
-  const { loaded } = await load()
-  expect(loaded?.revision).toBe(3)
+  const path = join(directory, 'last-good.changes')
+  const earlier = await readFile(path)
+  await save(SECOND)
+  await writeFile(path, earlier)
+  expect(await load()).toMatchObject({ loaded: { revision: 4 }, notices: [] })
 })
 
-test('a truncated file is refused and reported, and the previous one is used', async () => {
+test('a truncated file is refused and reported', async () => {
   await save(FIRST, SECOND)
   const path = join(directory, 'last-good.json')
   const whole = await readFile(path)
   for (let length = whole.length - 1; length >= 0; length -= 3) {
     await truncate(path, length)
     const { loaded, notices } = await load()
-    expect(loaded?.revision).toBe(3)
+    expect(loaded).toBeNull()
     expect(notices).toHaveLength(1)
     expect(notices[0]).toMatch(/^last-good\.json was refused: /)
   }
@@ -142,31 +137,6 @@ test('a file with extra bytes at its end is refused', async () => {
   const path = join(directory, 'last-good.json')
   const whole = await readFile(path)
   expect(decodeLastGood(Buffer.concat([whole, Buffer.from('x')])).ok).toBe(false)
-})
-
-test('if both files are damaged, nothing is loaded, and both are named', async () => {
-  await save(FIRST, SECOND)
-  await writeFile(join(directory, 'last-good.json'), 'x')
-  await writeFile(join(directory, 'last-good.previous.json'), '{}\n')
-  const { loaded, notices } = await load()
-  expect(loaded).toBe(null)
-  expect(notices.map((notice) => notice.split(' ')[0])).toEqual([
-    'last-good.json',
-    'last-good.previous.json',
-  ])
-})
-
-test('a save after damage does not replace the intact previous file', async () => {
-  await save(FIRST, SECOND)
-  await writeFile(join(directory, 'last-good.json'), 'damage')
-  let current: SavedConfig = SECOND
-  const file = new LastGoodFile(directory, SILENT, () => current)
-  await file.load(new ConsumerStore())
-  current = configOf(5, textOf('d'))
-  file.changed(null)
-  await file.flush()
-  await writeFile(join(directory, 'last-good.json'), 'damage again')
-  expect((await load()).loaded?.revision).toBe(3)
 })
 
 test('a file from another version is not trusted', async () => {
@@ -214,6 +184,8 @@ test('a large config is not rewritten for each change; changes go to a second fi
   expect(new Set(loaded?.texts.values())).toEqual(new Set(current.texts.values()))
   expect(notices).toEqual([])
 
+  expect(await file.readPosition()).toEqual({ clusterId: null, revision: 11 })
+
   // A crash during the next change: earlier changes still count.
   const changes = join(directory, 'last-good.changes')
   const whole = await readFile(changes)
@@ -223,11 +195,11 @@ test('a large config is not rewritten for each change; changes go to a second fi
     expect(torn.loaded?.revision).toBe(11)
     expect(torn.notices[0]).toMatch(/^last-good\.changes is damaged after revision 11/)
   }
-  // A flipped bit in a change: only the base file counts.
+  // A flipped bit in a change: it may have been a revocation.
   const damaged = Buffer.from(whole)
   damaged[damaged.length - 30] = damaged[damaged.length - 30]! ^ 4
   await writeFile(changes, damaged)
-  expect((await load()).loaded?.revision).toBe(10)
+  expect((await load()).loaded).toBeNull()
 })
 
 test('many changes in a row need few writes', async () => {
@@ -277,7 +249,7 @@ test('Consumers return to the store, with their later changes', async () => {
   expect(after.text(after.standing('c2999'))).toBe(consumerText('c2999', { keys: ['2999'] }))
 })
 
-test('Consumers of a damaged file are dropped for those of the previous one', async () => {
+test('Consumers of a damaged file are dropped', async () => {
   const [first, second] = [new ConsumerStore(), new ConsumerStore()]
   first.put(consumerText('a', { keys: ['first'] }))
   second.put(consumerText('a', { keys: ['second'] }))
@@ -289,7 +261,6 @@ test('Consumers of a damaged file are dropped for those of the previous one', as
   await writeFile(path, whole)
   const after = new ConsumerStore()
   const loaded = await new LastGoodFile(directory, SILENT, () => null).load(after)
-  expect(loaded?.revision).toBe(3)
-  expect(after.size).toBe(1)
-  expect(after.text(after.standing('a'))).toBe(consumerText('a', { keys: ['first'] }))
+  expect(loaded).toBeNull()
+  expect(after.size).toBe(0)
 })

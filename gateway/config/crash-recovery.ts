@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { SILENT } from '#shared/base/logger.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import type { CrashHistory } from './crash-guard.ts'
 import type { ConfigPipeline } from './pipeline.ts'
@@ -13,6 +14,8 @@ const SERVED_MS_MIN = 60_000
  *
  *   starting   exists until a start has caught up with its source, has served for a minute, or was stopped
  *   crashes    the history of the guard
+ *
+ * Failed writes are not logged, because the last-good file raises an alarm for the same disk.
  */
 export class CrashRecovery {
   /** If so, the stored config may be the cause, and the source is asked first. */
@@ -31,10 +34,10 @@ export class CrashRecovery {
   #ownsFiles = false
 
   constructor(pipeline: ConfigPipeline) {
-    const { settings, logger } = pipeline.parts
+    const { settings } = pipeline.parts
     this.#pipeline = pipeline
     this.#startingPath = join(settings.dataDir, 'starting')
-    this.#file = new KeptList(join(settings.dataDir, 'crashes'), 'crash history', logger)
+    this.#file = new KeptList(join(settings.dataDir, 'crashes'), 'crash history', SILENT)
   }
 
   /** Call it before any config is loaded. */
@@ -49,7 +52,6 @@ export class CrashRecovery {
     this.hasLastStartFailed = existsSync(this.#startingPath)
     if (this.hasLastStartFailed)
       parts.logger.info({}, 'the last start failed: asking for the current config first')
-    // The last-good file raises an alarm for such a disk.
     await writeFile(this.#startingPath, '').catch(() => {})
   }
 
@@ -78,8 +80,7 @@ export class CrashRecovery {
     const pipeline = this.#pipeline
     const { crashes, parts, validator } = pipeline
     if (crashes.expire(Date.now())) this.#needsReview = true
-    // Without a last-good file, a gateway needs no data directory.
-    if (pipeline.lastGood !== null) this.#save()
+    this.#save()
     // While the validator is busy, the replica has texts that may be invalid.
     if (!this.#needsReview || !validator.isIdle || pipeline.isEmpty) return
     this.#needsReview = false
@@ -90,7 +91,7 @@ export class CrashRecovery {
 
   /** Leaves the files to another process. */
   async suspend(): Promise<void> {
-    if (this.#pipeline.lastGood !== null || this.#pipeline.crashes.isActive) this.#save()
+    this.#save()
     this.#ownsFiles = false
     await this.#saved
   }
@@ -125,7 +126,9 @@ export class CrashRecovery {
   }
 
   #save(): void {
-    const { history } = this.#pipeline.crashes
+    const { history, isActive } = this.#pipeline.crashes
+    // A healthy gateway that serves a directory writes no files.
+    if (this.#pipeline.lastGood === null && !isActive) return
     const json = JSON.stringify(history)
     if (json === this.#savedJson || !this.#ownsFiles) return
     this.#savedJson = json

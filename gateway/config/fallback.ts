@@ -8,7 +8,6 @@ import { sameJson } from '#shared/routing/same-json.ts'
 import { asObject, tryParseJson } from '#shared/text/json.ts'
 import { QUARANTINED_API } from '../base/current-table.ts'
 import { kindOfText, nameOfText } from '../base/definition-text.ts'
-import type { CheckText } from './consumer-quarantine.ts'
 
 /** The fields of an API, and of a route, that select requests. */
 const API_MATCH = ['groups', 'callers', 'public', 'internal', 'hosts', 'ports', 'version']
@@ -92,7 +91,7 @@ export function fallbackForApi(
 export function fallbackForRefused(
   lastText: string | undefined,
   text: string,
-  check: CheckText | null,
+  check: ((text: string) => string | null) | null,
 ): string | undefined {
   const last: Definition | undefined = lastText && JSON.parse(lastText)
   const next = asObject(tryParseJson(text)) as Definition // Any of its fields may be invalid.

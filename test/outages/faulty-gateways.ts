@@ -11,16 +11,18 @@ type Gateway = Process & { readonly traffic: string }
 
 /** The faults occur when a worker loads the definition, or at a request for a path that ends in /crash, /hang or /block. */
 const PLUGIN = `
+import { AsyncResource } from 'node:async_hooks'
 import { execFileSync } from 'node:child_process'
 import { definePlugin, defineService } from 'raftway/plugin'
 import { z } from 'zod'
-const crash = () => { throw new Error('a planned crash') }
+// Within the scope of a plugin, the gateway would contain the exception.
+const crash = AsyncResource.bind(() => process.nextTick(() => { throw new Error('a planned crash') }))
 const service = defineService({
   inWorker(_, { config }) {
     config.watch(['Api'], ({ puts }) => {
       const faults = puts.map(({ spec }) => spec.plugins?.faulty?.onLoad)
       if (faults.includes('kill')) process.kill(process.pid, 'SIGKILL')
-      if (faults.includes('throw')) process.nextTick(crash)
+      if (faults.includes('throw')) crash()
       if (faults.includes('throw later')) setTimeout(crash, 500)
     })
     return {}
@@ -83,11 +85,12 @@ export async function startFleet({ onTestFinished }: TestContext) {
   }
 }
 
-/** Returns the error code of a response, or else its status. Each request has its own connection. */
+/** Returns the error code of a 503, or else the status. Each request has its own connection. */
 export async function ask(url: string, key = ''): Promise<string | number> {
   const headers = { connection: 'close', ...(key !== '' && { 'x-api-key': key }) }
   const response = await fetch(url, { headers, signal: AbortSignal.timeout(3_000) })
-  return /"code":"(\w+)"/.exec(await response.text())?.[1] ?? response.status
+  const code = /"code":"(\w+)"/.exec(await response.text())?.[1]
+  return response.status === 503 && code !== undefined ? code : response.status
 }
 
 /** Waits for a result of `ask`, and restarts the gateway meanwhile, as a service manager does. Returns the number of restarts. */

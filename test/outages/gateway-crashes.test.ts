@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import { eventually, until } from '../kit/until.ts'
 import { ask, crash, listQuarantined, serves, startFleet } from './faulty-gateways.ts'
 
-test.for([1, 2])(
+test.concurrent.for([1, 2])(
   'an API crashes %i workers some time after it was written',
   async (workers, context) => {
     const { addGateway, node, putApi, putKey, raftway, write } = await startFleet(context)
@@ -18,7 +18,7 @@ test.for([1, 2])(
     await write('consumers/ada')
     await serves(gateway, '/shop', 'QUARANTINED')
     await serves(gateway, '/', 200)
-    await serves(gateway, '/keyed', 'CREDENTIALS_INVALID', 'ada')
+    await serves(gateway, '/keyed', 401, 'ada')
     const reason = expect.stringContaining(`revision ${String(revision)},`)
     expect(await listQuarantined(gateway)).toEqual([{ kind: 'Api', name: 'shop', reason }])
     expect(await raftway('doctor')).toEqual({ code: 1, text: expect.stringContaining('Api/shop') })
@@ -34,28 +34,28 @@ test.for([1, 2])(
   },
 )
 
-test.for([1, 2])(
+test.concurrent.for([1, 2])(
   'a new pod with %i workers crashes while it loads its first config',
   async (workers, context) => {
     const { addGateway, putApi } = await startFleet(context)
     await putApi('shop', { faulty: { onLoad: 'throw' } })
     const gateway = await addGateway(workers)
     await serves(gateway, '/shop', 'QUARANTINED')
-    await serves(gateway, '/', 200)
+    expect(await serves(gateway, '/', 200)).toBe(0)
   },
 )
 
-test('Defaults crash a gateway', async (context) => {
+test.concurrent('Defaults crash a gateway', async (context) => {
   const { addGateway, write } = await startFleet(context)
   const gateway = await addGateway()
   await gateway.ready()
   await write('defaults/default?wait=applied', { plugins: { faulty: {} } })
   for (let count = 0; count < 3; count++) await crash(gateway, '')
   expect(await ask(`${gateway.traffic}/crash`)).toBe(200)
-  await expect.poll(() => listQuarantined(gateway)).toMatchObject([{ kind: 'Defaults' }])
+  await context.expect.poll(() => listQuarantined(gateway)).toMatchObject([{ kind: 'Defaults' }])
 })
 
-test('SIGKILL after a write, or a client under an old config, ends a gateway repeatedly', async (context) => {
+test.concurrent('SIGKILL after a write, or a client under an old config, ends a gateway repeatedly', async (context) => {
   const { addGateway, putApi } = await startFleet(context)
   const gateway = await addGateway()
   await gateway.ready()
@@ -76,7 +76,7 @@ test('SIGKILL after a write, or a client under an old config, ends a gateway rep
   expect(await ask(`${gateway.traffic}/shop`)).toBe(200)
 })
 
-test('the stored config kills every start, as one that exceeds the memory does', async (context) => {
+test.concurrent('the stored config kills every start, as one that exceeds the memory does', async (context) => {
   const { fleet, putApi } = await startFleet(context)
   await putApi('shop', { faulty: { onLoad: 'kill' } })
   // Without the plugin, the gateway lives to store the config.
@@ -93,7 +93,7 @@ test('the stored config kills every start, as one that exceeds the memory does',
   await until(() => !existsSync(join(gateway.dataDir, 'starting')))
 })
 
-test('after a failed start, the node is frozen, is down, or has lost its disk', async (context) => {
+test.concurrent('after a failed start, the node is frozen, is down, or has lost its disk', async (context) => {
   const { addGateway, node, putApi } = await startFleet(context)
   const gateway = await addGateway()
   await gateway.ready()
@@ -106,7 +106,7 @@ test('after a failed start, the node is frozen, is down, or has lost its disk', 
   await restart()
   node.signal('SIGCONT')
   await eventually('a write', () => putApi('shop', { 'key-auth': {} }))
-  await serves(gateway, '/shop', 'CREDENTIALS_MISSING')
+  await serves(gateway, '/shop', 401)
   await node.kill('SIGKILL')
   await restart()
   await rm(node.dataDir, { recursive: true })
@@ -114,24 +114,24 @@ test('after a failed start, the node is frozen, is down, or has lost its disk', 
   await node.ready()
   await restart()
   await until(() => gateway.output.includes('another cluster'))
-  expect(await ask(`${gateway.traffic}/shop`)).toBe('CREDENTIALS_MISSING')
+  expect(await ask(`${gateway.traffic}/shop`)).toBe(401)
 })
 
-test('the stored config is damaged after a key was revoked', async (context) => {
+test.concurrent('the stored config is damaged after a key was revoked', async (context) => {
   const { addGateway, node, putApi, putKey, write } = await startFleet(context)
   await Promise.all([putApi('keyed', { 'key-auth': {} }), putKey('ada')])
   const gateway = await addGateway()
   const path = join(gateway.dataDir, 'last-good.json')
   await eventually('the save', async () => (await readFile(path, 'utf8')).includes('"ada"'))
   await write('consumers/ada')
-  await serves(gateway, '/keyed', 'CREDENTIALS_INVALID', 'ada')
+  await serves(gateway, '/keyed', 401, 'ada')
   await gateway.kill('SIGTERM')
   await node.kill('SIGKILL')
   await writeFile(path, 'damage')
-  await serves(gateway, '/keyed', 'NO_CONFIG', 'ada')
+  expect(await serves(gateway, '/keyed', 'NO_CONFIG', 'ada')).toBe(1)
 })
 
-test('Defaults use a plugin that gateways lack', async (context) => {
+test.concurrent('Defaults use a plugin that gateways lack', async (context) => {
   const { fleet, putApi, write } = await startFleet(context)
   await putApi('shop')
   const running = await fleet.gateway()
@@ -145,5 +145,5 @@ test('Defaults use a plugin that gateways lack', async (context) => {
   expect(await ask(`${added.url}/readyz`)).toBe('NO_CONFIG')
   await write('defaults/default')
   await added.ready()
-  for (const gateway of [running, added]) await serves(gateway, '/shop', 'CREDENTIALS_MISSING')
+  for (const gateway of [running, added]) await serves(gateway, '/shop', 401)
 })

@@ -51,6 +51,7 @@ export class Application {
   attach(server: RunningServer, sidecar: Sidecar): RunningServer {
     const finished = this.#run(sidecar).then((code) => void (this.#exitCode = code))
     return {
+      ...server,
       finished,
       stop: async (signal) => {
         this.#stopSignal = signal === 'SIGINT' ? 'SIGINT' : 'SIGTERM'

@@ -10,6 +10,7 @@ import { UsageError } from './command/failures.ts'
 import { printable, OUTPUT_OPTION, printResult } from './command/output.ts'
 import { formatDuration } from '#shared/text/duration.ts'
 import { readDuration } from './start/option-values.ts'
+import { writeConfirmed } from './confirmation.ts'
 
 const STOPPED_NAMED_MAX = 20
 
@@ -24,6 +25,11 @@ export const WAIT_OPTIONS = {
     type: 'string',
     default: '30s',
     describe: 'how long --wait waits; after that, exit 6 with the gateways that are behind',
+  },
+  confirm: {
+    type: 'string',
+    isFlagOnly: true,
+    describe: 'accept the risks of this write, with the digest that its refusal printed',
   },
 } as const satisfies OptionSpecs
 
@@ -45,14 +51,20 @@ export async function writeAndWait<C extends WriteContract>(
   args: WaitArguments,
 ): Promise<ResponseOf<C>> {
   const timeoutMs = readTimeoutMs(args)
-  const query = { ...input.query, wait: 'applied', timeoutMs }
-  const response =
-    args.wait === true
-      ? await context.terminal.progress.during(
+  const response = await writeConfirmed(context.terminal, args, (confirm) => {
+    const query = { ...input.query, confirm }
+    return args.wait === true
+      ? context.terminal.progress.during(
           () => describePropagation(context.client),
-          () => context.client.call(contract, { ...input, query, waitMs: timeoutMs }),
+          () =>
+            context.client.call(contract, {
+              ...input,
+              query: { ...query, wait: 'applied', timeoutMs },
+              waitMs: timeoutMs,
+            }),
         )
-      : await context.client.call(contract, input)
+      : context.client.call(contract, { ...input, query })
+  })
   const { warnings = [] } = response as Pick<WrittenMany, 'warnings'> // Every write may have them.
   const printed = getOrCreate(PRINTED_WARNINGS, context.client, () => new Set())
   for (const warning of warnings) {

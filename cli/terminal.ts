@@ -17,6 +17,16 @@ export function ownTerminal(): Terminal {
     log: (message) => progress.log(message),
     progress,
     stdin: process.stdin,
+    prompt: async (question) => {
+      if (!isTerminal(process.stdin) || !isTerminal(process.stderr) || process.stdin.readableEnded)
+        return null
+      progress.clear()
+      // An empty status keeps the others from overwriting the question.
+      return progress.during(
+        () => '',
+        () => readLine(question),
+      )
+    },
     promptSecret: async (question) => {
       if (!isTerminal(process.stdin)) return null
       // Loaded on demand, because a gateway does not need readline.
@@ -32,6 +42,14 @@ export function ownTerminal(): Terminal {
       isTerminal(process.stdin) && isTerminal(process.stdout) ? openScreen(onKey) : null,
     onHangUp: (onData) => process.on('SIGHUP', onData),
   }
+}
+
+async function readLine(question: string): Promise<string> {
+  const { createInterface } = await import('node:readline')
+  using lines = createInterface({ input: process.stdin, terminal: false })
+  process.stderr.write(question)
+  for await (const line of lines) return line
+  return ''
 }
 
 function isTerminal(stream: { readonly isTTY?: boolean }): boolean {

@@ -2,9 +2,6 @@ import type { Gateway } from '#shared/api/gateways.ts'
 import type { Terminal } from '#shared/registry/command.ts'
 import { ApiProblem } from './command/failures.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { ALL_GROUPS, hasGroup } from '#shared/base/groups.ts'
-import { catalog } from '#shared/registry/catalog.ts'
-import { listLacking, listUsedPlugins } from '#shared/definitions/plugin-uses.ts'
 import {
   findWithoutGateway,
   groupsToServe,
@@ -36,16 +33,10 @@ export async function warnOfUnserved(
   { client, terminal }: { readonly client: ControlClient; readonly terminal: Terminal },
   definitions: readonly DefinitionInput[],
 ): Promise<void> {
-  if (!definitions.some((each) => each.kind === 'Defaults' || groupsToServe(each) !== null)) return
+  if (!definitions.some((each) => groupsToServe(each) !== null)) return
   const { GATEWAYS } = await import('#shared/api/gateways.ts')
   const list = await client.call(GATEWAYS.listGateways).catch(() => null)
-  const unserved =
-    list === null
-      ? []
-      : [
-          ...findWithoutPlugin(definitions, list.items),
-          ...(await findUnserved(client, definitions, list.items)),
-        ]
+  const unserved = list === null ? [] : await findUnserved(client, definitions, list.items)
   for (const { problem, remedy } of unserved.slice(0, WARNINGS_MAX))
     terminal.log(`warning: ${problem}. ${remedy}`)
   const more = unserved.length - WARNINGS_MAX
@@ -69,27 +60,4 @@ async function findUnserved(
     ...definitions.flatMap((each) => findWithoutGateway(each, running)),
     ...(await Promise.all(further)).flat(),
   ]
-}
-
-/** Gateways quarantine these definitions, but may not have reported that yet. */
-function findWithoutPlugin(
-  definitions: readonly DefinitionInput[],
-  gateways: readonly Gateway[],
-): Unserved[] {
-  const reporting = gateways.filter(({ connected, version }) => connected && version !== null)
-  return definitions.flatMap((definition) => {
-    const groups = definition.kind === 'Defaults' ? [ALL_GROUPS] : (groupsToServe(definition) ?? [])
-    const serving = reporting.filter(({ group }) => hasGroup(groups, group))
-    const subject = `${definition.kind}/${definition.name}`
-    const used = listUsedPlugins(definition)
-    return catalog().custom.flatMap((plugin) => {
-      const names = used.includes(plugin) ? listLacking(serving, plugin) : []
-      if (names.length === 0) return []
-      return {
-        subject,
-        problem: `${subject} cannot be used by gateways that lack the plugin "${plugin}"`,
-        remedy: `Restart ${names.join(', ')} with it in the folder of --plugins`,
-      }
-    })
-  })
 }

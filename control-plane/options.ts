@@ -209,6 +209,20 @@ const OWN_OPTIONS = {
     min: '1MiB',
     description: 'free disk space to reserve; with less, the node refuses new writes',
   },
+  groupBytesMax: {
+    flag: 'group-size-max',
+    type: 'size',
+    default: '32MiB',
+    min: '1KiB',
+    description: 'largest config of one gateway group, without Consumers',
+  },
+  configBytesMax: {
+    flag: 'config-size-max',
+    type: 'size',
+    min: '1KiB',
+    description:
+      'largest config of the cluster; default an eighth of the memory of this machine or container',
+  },
   scrubBytesPerSecond: {
     flag: 'scrub-rate',
     type: 'size',

@@ -43,6 +43,8 @@ export type WriteRequest = {
         readonly skipsUnchanged?: true
         /** Identifies repeats, for operations that were derived from the current state. It must not contain secrets. */
         readonly asked?: string
+        /** The operations undo earlier revisions. */
+        readonly isRevert?: true
       }
     /**
      * Replaces the whole config, or the part in scope. Deletes definitions that are not listed, and leaves equal ones
@@ -62,9 +64,14 @@ export type WriteRequest = {
       }
     /**
      * Restores the config of a revision. `access`: also restores credentials and tokens. Without it, a key that was
-     * revoked since stays revoked.
+     * revoked since stays revoked. `kept`: the keys of definitions that stay as they are.
      */
-    | { readonly type: 'rollback'; readonly revision: number; readonly access?: true }
+    | {
+        readonly type: 'rollback'
+        readonly revision: number
+        readonly access?: true
+        readonly kept?: readonly string[]
+      }
     /** Ends a running rollout. Promoting it writes its staged changes. */
     | {
         readonly type: 'end-rollout'

@@ -19,3 +19,4 @@ export type { WatchEventOf, WatchOptions } from '#cli/client/watch-events.ts'
 
 // Errors
 export { ApiProblem, type ProblemCode } from '#cli/client/problem.ts'
+export { readRisks, type Risk, type RiskReport } from '#shared/api/risks.ts'

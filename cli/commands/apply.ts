@@ -4,6 +4,7 @@ import { definitionKey } from '#shared/definitions/changes.ts'
 import { isAccessKind, type DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { Issue } from '#shared/base/errors.ts'
 import { CONTROL_OPTION, withClient } from '../client/client-options.ts'
+import { confirmBatches } from '../batch-risks.ts'
 import { splitIntoBatches, checkTogether, type WrittenOperation } from '../batches.ts'
 import type { ControlClient } from '../client/control-client.ts'
 import {
@@ -332,13 +333,15 @@ async function write(
     readonly standing: { readonly definitions: readonly Comparable[] }
   },
 ): Promise<RolloutResponse> {
-  const { args, loaded, standing } = how
+  const { loaded, standing } = how
+  let { args } = how
   const batches = splitIntoBatches(operations, standing.definitions)
   const { rollout } = context
   if (batches.length > 1) {
     if (rollout !== null)
       throw new UsageError('the change is too large for one transaction: roll it out in parts')
     checkTogether(loaded, standing.definitions, operations)
+    args = await confirmBatches(context, batches, standing.definitions, args)
     if (args['dry-run'] === true) return { revision: 0, results: [], unchanged: false }
     const count = `${operations.length} definitions`
     context.terminal.log(`${count} are checked, and written in ${batches.length} transactions`)

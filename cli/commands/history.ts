@@ -10,6 +10,7 @@ import { printJson, OUTPUT_OPTION, printable } from '../command/output.ts'
 import { regainedText } from '../render/regained.ts'
 import { renderTable } from '../render/table.ts'
 import { reportPropagation, writeOnce, WRITE_OPTIONS } from '../propagation.ts'
+import { abbreviateNames } from '#shared/api/risks.ts'
 
 /** `raftway history`. */
 export const HISTORY_COMMANDS = [
@@ -139,9 +140,11 @@ async function rollBack(
     for (const each of response.access ?? []) terminal.out(`${regainedText(each)} works again\n`)
     for (const each of response.shutOut ?? [])
       terminal.out(`${regainedText(each)} no longer works\n`)
+    reportKept(response.kept ?? [], terminal)
     reportWithheld(response.withheld ?? [], terminal)
     const nothing = response.results.length === 0
-    if (nothing) terminal.log(`nothing to do: the config already matches revision ${revision}`)
+    if (nothing && response.kept) terminal.log('nothing else to do')
+    else if (nothing) terminal.log(`nothing to do: the config already matches revision ${revision}`)
     else if (isDry) terminal.log('dry run: nothing was changed')
     else terminal.log(`as at revision ${revision}, in revision ${response.revision}`)
   }
@@ -162,10 +165,7 @@ async function revert(
     printJson(terminal, response)
   } else {
     printRestored(response.results, terminal)
-    if (response.kept.length > 0)
-      terminal.log(
-        `changes of access are not reverted: ${printable(abbreviateNames(response.kept))}`,
-      )
+    reportKept(response.kept, terminal)
     if (response.managed !== undefined)
       terminal.log(
         `managed by another program, and not reverted: ${printable(abbreviateNames(response.managed))}`,
@@ -188,8 +188,6 @@ export function readRevision(text: string): number {
   throw new UsageError(`"${text}" is not a revision: expected a whole number`)
 }
 
-const WITHHELD_SHOWN = 5
-
 function reportWithheld(withheld: readonly RegainedCredential[], terminal: Terminal): void {
   if (withheld.length === 0) return
   terminal.log(
@@ -197,9 +195,14 @@ function reportWithheld(withheld: readonly RegainedCredential[], terminal: Termi
   )
 }
 
-function abbreviateNames(names: readonly string[]): string {
-  const more = names.length - WITHHELD_SHOWN
-  return names.slice(0, WITHHELD_SHOWN).join(', ') + (more > 0 ? ` and ${more} more` : '')
+function reportKept(kept: readonly string[], terminal: Terminal): void {
+  const byReason = Map.groupBy(kept, (key) =>
+    key.startsWith('Certificate/')
+      ? 'kept, so that no expired certificate is served'
+      : 'changes of access are not reverted',
+  )
+  for (const [reason, keys] of byReason)
+    terminal.log(`${reason}: ${printable(abbreviateNames(keys))}`)
 }
 
 const CHANGES_SHOWN = 3

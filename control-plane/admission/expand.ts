@@ -96,9 +96,10 @@ export function* expandAction(
       const definitions = restored.map((each) =>
         managerOf(each) === null ? each : asStored(config, each),
       )
-      const skipped = new Set(
-        then.filter(hasManager).map(({ kind, name }) => definitionKey(kind, name)),
-      )
+      const skipped = new Set([
+        ...then.filter(hasManager).map(({ kind, name }) => definitionKey(kind, name)),
+        ...(action.kept ?? []),
+      ])
       const operations = (yield* difference(config, definitions)).filter((operation) => {
         const { kind, name } = subject(operation)
         return !skipped.has(definitionKey(kind, name)) && !hasManager(config.get(kind, name))

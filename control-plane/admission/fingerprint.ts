@@ -46,6 +46,7 @@ function* actionTexts(action: WriteRequest['action']): Generator<string> {
       yield (at === 0 ? '' : ',') + JSON.stringify(each)
     yield ']}'
   } else {
-    yield JSON.stringify(action)
+    // What a rollback keeps may have changed when it is repeated.
+    yield JSON.stringify({ ...action, kept: undefined })
   }
 }

@@ -1,7 +1,7 @@
 import { definitionKey } from '#shared/definitions/changes.ts'
 import { type Definition, type DefinitionInput, type Kind } from '#shared/definitions/kinds.ts'
 import { extractAudienceKey } from '#shared/routing/groups/audience.ts'
-import type { StoredDefinition } from '../base/stored-definition.ts'
+import { sizeChange, type StoredDefinition } from '../base/stored-definition.ts'
 import type { StoredChange } from '../ports.ts'
 import type { ReplicatedState } from '../state-machine/state.ts'
 import { diffCredentials } from '../state-machine/credentials.ts'
@@ -30,6 +30,8 @@ export class Overlay {
   >()
   /** Pending changes of StagedChanges. */
   #stagedLayers = 0
+  /** What the pending writes add to `size`. */
+  #growth = { consumers: 0, others: 0 }
 
   constructor(state: ReplicatedState) {
     this.#state = state
@@ -109,8 +111,20 @@ export class Overlay {
     return this.#stagedLayers > 0 || this.#state.view('StagedChange').count > 0
   }
 
+  /** The bytes that count against the size limits. */
+  get size(): ReplicatedState['size'] {
+    const { consumers, others } = this.#state.size
+    return { consumers: consumers + this.#growth.consumers, others: others + this.#growth.others }
+  }
+
+  #count(changes: readonly StoredChange[], sign: 1 | -1): void {
+    for (const change of changes)
+      this.#growth[change.kind === 'Consumer' ? 'consumers' : 'others'] += sign * sizeChange(change)
+  }
+
   /** Adds the changes of `owner`. */
   put(changes: readonly StoredChange[], owner: object): void {
+    this.#count(changes, 1)
     for (const { kind, name, after } of changes) {
       this.#layers.set(definitionKey(kind, name), { kind, name, definition: after, owner })
       if (kind === 'StagedChange') this.#stagedLayers++
@@ -121,6 +135,7 @@ export class Overlay {
 
   /** Removes the changes of `owner`, unless a later write replaced them. The applied state contains them now. */
   settle(changes: readonly StoredChange[], owner: object): void {
+    this.#count(changes, -1)
     for (const { kind, name } of changes) {
       const key = definitionKey(kind, name)
       if (this.#layers.get(key)?.owner === owner) this.#layers.delete(key)
@@ -134,6 +149,7 @@ export class Overlay {
     this.#layers.clear()
     this.#credentials.clear()
     this.#stagedLayers = 0
+    this.#growth = { consumers: 0, others: 0 }
   }
 }
 

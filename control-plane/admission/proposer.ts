@@ -19,6 +19,7 @@ import { levelInSteps, withOperations } from '../state-machine/feature-level.ts'
 import { keyReused } from '../state-machine/idempotency.ts'
 import { definitionChange, ROUTES_AT_ONCE, type ReplicatedState } from '../state-machine/state.ts'
 import { runTransaction, type Refusal } from '../state-machine/transaction.ts'
+import { confirmRisks } from './confirmation.ts'
 import { expandAction, serializeContent, type ExpandedAction } from './expand.ts'
 import { Overlay } from './overlay.ts'
 import { authorize, validate, warn } from './phases.ts'
@@ -37,6 +38,8 @@ export type ProposalContext = {
   readonly fingerprint: string
   /** The target config of a rollback; null for other actions. */
   readonly configAtRollback: readonly Definition[] | null
+  /** For the start of a rollout: the mark of its change. */
+  readonly mark?: WriteCommand['mark']
 }
 
 /** A request that has passed the rules. */
@@ -87,7 +90,7 @@ export class Proposer {
   /** The first pending step of each idempotency key. */
   readonly #byKey = new Map<string, PendingWrite>()
   /** `markProposed` uses it if no other write came in between. */
-  #prepared: PendingWrite | null = null
+  #prepared: (PendingWrite & { readonly write: ProposedWrite }) | null = null
   #epoch = 0
 
   /** `extensionRules` run after `RULES` in each phase. */
@@ -165,9 +168,13 @@ export class Proposer {
     const write = { operations: checked, changes, revision, atMs: context.atMs }
     const operations = yield* startingOperations({ ...request, rollout }, write, this.#overlay)
     if (operations === null) return proposal
-    const message = rolloutMessage(String(revision), 'started', request.message)
+    const message = rolloutMessage(String(revision), 'started', proposal.command.message)
     const start = { ...request, message, rollout: undefined }
-    const started = yield* this.#admit(start, context, { ...expanded, operations })
+    const started = yield* this.#admit(
+      start,
+      { ...context, mark: proposal.command.mark },
+      { ...expanded, operations },
+    )
     return { ...started, warnings: proposal.warnings ?? [] }
   }
 
@@ -213,8 +220,23 @@ export class Proposer {
     yield* validate(rules, whole, expanded)
     const compiled = yield* whole.compile()
     assert(compiled.ok, 'a rule refuses routes that do not compile')
-    this.#prepared = { command, revision, results, changes, table: compiled.table }
-    return { command, predicted: { revision, results }, unchanged: false, warnings }
+
+    // 5. Ask for a confirmation if it looks like an accident.
+    const marked = yield* confirmRisks(
+      rules,
+      write,
+      command,
+      this.#state.access?.clusterSecret ?? '',
+    )
+    this.#prepared = {
+      command: marked,
+      revision,
+      results,
+      changes,
+      table: compiled.table,
+      write: whole,
+    }
+    return { command: marked, predicted: { revision, results }, unchanged: false, warnings }
   }
 
   #listRules(): readonly AdmissionRule[] {
@@ -235,6 +257,7 @@ export class Proposer {
       author: request.author,
       ...(request.origin === undefined ? {} : { origin: request.origin }),
       message: request.message,
+      ...(context.mark && { mark: context.mark }),
       operations: expanded.operations,
       ifConfigRevision: this.#resolveGuard(request, expanded),
       level,
@@ -263,6 +286,7 @@ export class Proposer {
       request,
       atMs,
       stored: this.#overlay,
+      pending: this.#inFlight,
       compile,
       storedTable: () => this.#table,
     }
@@ -278,6 +302,8 @@ export class Proposer {
     const prepared = this.#prepared
     this.#prepared = null
     this.#push(prepared?.command === command ? prepared : this.#work(command))
+    if (prepared?.command === command)
+      for (const { onProposed } of this.#listRules()) onProposed?.(prepared.write)
   }
 
   /** Records that a command was applied, whichever node proposed it. Must be called after each one, in order. */

@@ -49,7 +49,7 @@ type StagedDefinition = Extract<Definition, { kind: 'StagedChange' }>
 type Subject = { readonly kind: string; readonly name: string }
 
 /** Whether a rollout stages changes of this kind. The others grant or revoke access, so they take effect at once. */
-function isStaged(kind: Kind): boolean {
+export function isStaged(kind: Kind): boolean {
   return kind !== 'Consumer' && kind !== 'Secret' && !isLeftAlone(kind)
 }
 
@@ -349,7 +349,12 @@ function toChanges(staged: StagedDefinition): readonly DefinitionChange[] {
   )
 }
 
-function toIndexChange({ kind, name, after }: StoredChange): DefinitionChange<HashedDefinition> {
+/** A change as `GroupIndex` accepts it. */
+export function toIndexChange({
+  kind,
+  name,
+  after,
+}: Pick<StoredChange, 'kind' | 'name' | 'after'>): DefinitionChange<HashedDefinition> {
   return after === null ? { op: 'delete', kind, name } : { op: 'put', definition: after }
 }
 

@@ -18,7 +18,7 @@ import {
 import { checkTeams, refuseStagedOwnership, refuseStagedViolations } from './rules/team-rules.ts'
 import { managedByIssues, refuseOtherTeams } from './rules/token-rules.ts'
 
-/** Every rule of the core on a write, in the order in which they run. The first one that finds an issue refuses the write. */
+/** The rules of the core on a write, in the order in which they run. Those of `Safeguards` follow. The first one that finds an issue refuses the write. */
 export const RULES: readonly AdmissionRule[] = [
   // The token of a team writes only that team's definitions, and does not pose as their manager.
   { screen: refuseOtherTeams, authorize: managedByIssues },

@@ -3,9 +3,10 @@ import type { ManagedFields } from '#shared/definitions/managed.ts'
 import type { RoutingTable } from '#shared/routing/table.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import type { Caller } from '../access/caller.ts'
-import type { Operation, WriteRequest } from '../ports.ts'
+import type { Operation, StoredChange, WriteCommand, WriteRequest } from '../ports.ts'
 import type { Overlay } from './overlay.ts'
 import type { ProposedConfig } from './proposed-config.ts'
+import type { Risk } from '#shared/api/risks.ts'
 
 /**
  * A rule on writes. It has a member for each phase in which it takes part, and the phases run in the order of these members. Rules run
@@ -41,6 +42,10 @@ export type AdmissionRule = {
   readonly derive?: Check<Operation>
   /** Checks the config that results, with the derived changes. An issue refuses the write with INVALID_DEFINITION. */
   readonly validate?: Check<CompileIssue>
+  /** Returns why the write looks like an accident. It then needs a confirmation. Skipped for an undo, a promotion and a node's own writes. */
+  readonly risks?: Check<Risk>
+  /** Called once if the write enters the log, where it may still fail to commit. It may have side effects, and must not throw. */
+  readonly onProposed?: (write: ProposedWrite) => void
   /** The error for the issues of `authorize`, if it is not FORBIDDEN. */
   readonly code?: 'INVALID_DEFINITION'
 }
@@ -53,6 +58,12 @@ export type ProposedWrite = ProposedConfig & {
   readonly atMs: number
   /** The config before the write, including the earlier writes that are not committed yet. */
   readonly stored: Overlay
+  /** Those earlier writes, oldest first. */
+  readonly pending: readonly {
+    readonly command: WriteCommand
+    readonly revision: number
+    readonly changes: readonly StoredChange[]
+  }[]
   /** Compiles the routing table after the write. Later calls return the same result. */
   readonly compile: () => Generator<undefined, Compiled>
   /** Returns the routing table before the write. Call `compile` first, which brings it up to date in steps. */

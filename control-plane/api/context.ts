@@ -23,6 +23,7 @@ import type { TestResult } from '#shared/api/test-requests.ts'
 import type { ServiceRegistry } from '#shared/registry/extension.ts'
 import type { ApiTls } from './tls.ts'
 import type { WatchHub } from './watch/watch-hub.ts'
+import type { Safeguards } from '../admission/safeguards.ts'
 
 /** Everything that the calls of a node's API share. Lives as long as the server. */
 export type ApiContext = {
@@ -41,6 +42,7 @@ export type ApiContext = {
   /** Keys for sealing secrets. If empty, secrets cannot be written. */
   readonly sealKeys: SealKeys
   readonly hub: WatchHub
+  readonly safeguards: Pick<Safeguards, 'untilReady'>
   readonly gateways: GatewayRegistry
   /** Everything that a gateway sends must pass it. */
   readonly gate: GatewayGate

@@ -46,6 +46,7 @@ import { apiCalls } from './call-table.ts'
 import { enrolBearer } from './gateways/reports.ts'
 import { RolloutController } from '../fleet/rollouts/controller.ts'
 import { ELECTION_MS_DEFAULT } from '../options.ts'
+import { Safeguards } from '../admission/safeguards.ts'
 
 const API_HEAD_BYTES_MAX = 32 * 1024
 /** Open connections to the admin API of one node. Further connections are closed. @limit Cluster and admin API */
@@ -221,6 +222,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
   const forwarder = createForwarder(options, { metrics, leaderWaitMs })
   const usage = new UsageRelay({ plane, clock, forwarder })
   const background = [
+    fleet.safeguards,
     new RolloutController({ ...options, gateways, groups: hub.groups }),
     new QuotaAlerts({ plane, clock, logger, guard, services }),
   ]
@@ -294,8 +296,11 @@ function createFleet(
     hashAt,
     onGroups: (all) => hub.keepFeeds(all),
   })
+  const safeguards = new Safeguards({ sealKeys: [], ...options, gateways, groups })
+  for (const rule of safeguards.rules) services.provide('admissionRule', rule)
   return {
     gateways,
+    safeguards,
     gate: new GatewayGate({ plane, clock, bounds, groups, gateways, metrics }),
     balance: new GatewayBalance({ gateways, clock }),
     propagation: new PropagationTracker({ gateways, hashAt }),

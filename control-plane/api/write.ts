@@ -72,6 +72,7 @@ type WriteContext = {
   readonly bounds: Pick<ApiContext['bounds'], 'catchUpMs'>
   readonly hub: { readonly groups: Pick<GroupFeeds, 'settled' | 'index'> }
   readonly services?: ServiceRegistry
+  readonly safeguards?: ApiContext['safeguards']
 }
 
 /** A write whose body was read but not parsed. */
@@ -212,7 +213,9 @@ async function submitIntent(
   const { action, rollout, ifConfigRevision = null, isAllowed = false } = intent
   const message = intent.message === '' ? null : (intent.message ?? null)
   const { key, dryRun, confirm } = options
-  if (!isAllowed) assertMayWriteKinds(caller, collectKinds(action))
+  const writtenKinds = collectKinds(action)
+  if (!isAllowed) assertMayWriteKinds(caller, writtenKinds)
+  await api.safeguards?.untilReady(action, writtenKinds)
   const author = resolveAuthor(caller, options.author)
   const origin = { caller: callerName(caller), role: caller.role, address: caller.address }
   const { team, kinds } = caller

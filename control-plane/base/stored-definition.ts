@@ -3,6 +3,10 @@ import type { DefinitionChange } from '#shared/definitions/changes.ts'
 import type { Definition, DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
 import { withRevision } from '#shared/definitions/parse.ts'
 import { inputText } from '#shared/definitions/text.ts'
+import { asObject } from '#shared/text/json.ts'
+
+/** What a route counts on top of its JSON. Compiled, it takes far more memory than its text. */
+const ROUTE_BYTES = 256
 
 /** The revisions that the cluster adds to a definition. */
 type Numbers = { readonly revision: number; readonly createdRevision: number }
@@ -98,4 +102,24 @@ export class StoredDefinition {
 /** Parses the definition of a change. */
 export function readChange(change: DefinitionChange<StoredDefinition>): DefinitionChange {
   return change.op === 'delete' ? change : { op: 'put', definition: change.definition.value }
+}
+
+type Sized = Pick<StoredDefinition, 'kind' | 'text' | 'value'> | null
+
+/** What a definition counts against the size limits: the bytes of its JSON without revisions, and more for each route. */
+export function sizeOf(definition: Sized): number {
+  if (definition === null) return 0
+  const { kind, text } = definition
+  const bytes = Buffer.byteLength(text) - (text.length - text.lastIndexOf(',"revision":'))
+  if (kind !== 'Api' && kind !== 'StagedChange') return bytes
+  const { value } = definition
+  const { routes } = asObject(
+    value.kind === 'StagedChange' ? value.spec.definition['spec'] : value.spec,
+  )
+  return bytes + (Array.isArray(routes) ? ROUTE_BYTES * routes.length : 0)
+}
+
+/** The bytes that a change adds, as `sizeOf` counts. Negative if it removes some. */
+export function sizeChange({ before, after }: Readonly<Record<'before' | 'after', Sized>>): number {
+  return sizeOf(after) - sizeOf(before)
 }

@@ -106,6 +106,7 @@ export class NodeState implements StateReader {
     readonly name?: string
     readonly before?: number
     readonly skipsSelfService?: boolean
+    readonly markedSinceMs?: number
     readonly limit: number
   }): Promise<HistoryRecord[]> {
     // A caller whose write was applied must find it in the history.

@@ -47,6 +47,8 @@ export type WriteCommand = {
   /** Omitted if the write has no caller, such as one that a node makes itself. */
   readonly origin?: Origin
   readonly message: string | null
+  /** The write withdraws earlier changes, or its author has confirmed its risks. */
+  readonly mark?: 'undo' | 'confirmed'
   readonly operations: readonly LoggedOperation[]
   /** The expected config revision, or null. */
   readonly ifConfigRevision: number | null

@@ -18,6 +18,8 @@ export type HistoryRecord<D = Definition> = {
   /** Absent if the write had no caller. */
   readonly origin?: Origin
   readonly message: string | null
+  /** See `WriteCommand.mark`. */
+  readonly mark?: 'undo' | 'confirmed'
   readonly changes: readonly HistoryChange<D>[]
 }
 
@@ -41,6 +43,8 @@ export type AppliedChange = {
   readonly changes: readonly DefinitionChange<StoredDefinition>[]
   /** The definitions that it has replaced or deleted. */
   readonly replaced: readonly StoredDefinition[]
+  /** Its record in the history, if that has a `mark`. */
+  readonly marked?: HistoryRecord<StoredDefinition>
   readonly atMs: number
 }
 
@@ -96,6 +100,8 @@ export type StateReader = {
     readonly name?: string
     readonly before?: number
     readonly skipsSelfService?: boolean
+    /** Only revisions with a `mark`, back to this time in milliseconds since 1970. */
+    readonly markedSinceMs?: number
     readonly limit: number
   }): Promise<HistoryRecord[]>
   /** All definitions at a revision. Rejects with REVISION_COMPACTED or REVISION_NOT_FOUND. */

@@ -1,6 +1,6 @@
 import { assert } from '#shared/base/assert.ts'
 import { kindNames, type Definition, type Kind } from '#shared/definitions/kinds.ts'
-import { StoredDefinition } from '../base/stored-definition.ts'
+import { sizeOf, StoredDefinition } from '../base/stored-definition.ts'
 import type { StoredChange, RestoredConsumers } from '../ports.ts'
 import { Consumers, type PreparedConsumer } from './consumers.ts'
 import { viewOfList, KindsView, type KindView } from './snapshot-view.ts'
@@ -17,6 +17,8 @@ export class DefinitionMap {
   readonly #views = new Map<Kind, KindView>()
   /** Number of definitions, without Consumers. */
   #count = 0
+  /** Their `sizeOf`. */
+  #bytes = 0
 
   /** Takes over the restored Consumers and modifies them. */
   constructor(consumers: RestoredConsumers = new Consumers()) {
@@ -26,6 +28,11 @@ export class DefinitionMap {
 
   get count(): number {
     return this.#count + this.#consumers.count
+  }
+
+  /** The bytes that count against the size limits. Consumers count as they are packed. */
+  get size(): { readonly consumers: number; readonly others: number } {
+    return { consumers: this.#consumers.definitions.bytes, others: this.#bytes }
   }
 
   countOf(kind: Kind): number {
@@ -51,7 +58,10 @@ export class DefinitionMap {
 
   /** Prepares a change for `apply`, because a write may change thousands of Consumers. */
   prepare(change: StoredChange): PreparedConsumer | null {
-    return change.kind === 'Consumer' ? this.#consumers.prepare(change) : null
+    if (change.kind === 'Consumer') return this.#consumers.prepare(change)
+    // This parses an API, which `apply` has no time for.
+    sizeOf(change.after)
+    return null
   }
 
   /** Applies a change. */
@@ -97,11 +107,13 @@ export class DefinitionMap {
       this.#count++
       this.#sorted.delete(kind)
     }
+    this.#bytes += sizeOf(definition) - sizeOf(byName.get(name) ?? null)
     byName.set(name, definition)
     this.#views.delete(kind)
   }
 
   #delete(kind: Kind, name: string): void {
+    this.#bytes -= sizeOf(this.find(kind, name) ?? null)
     if (this.#byKind.get(kind)?.delete(name) !== true) return
     this.#count--
     this.#sorted.delete(kind)

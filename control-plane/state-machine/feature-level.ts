@@ -49,7 +49,7 @@ export function* withOperations(
  * The feature level that a node or gateway needs to understand a definition: the highest of its kind and its plugins.
  * A release that adds a field to an existing kind or plugin must check for that field here.
  */
-function levelOfDefinition(definition: DefinitionInput): number {
+export function levelOfDefinition(definition: DefinitionInput): number {
   const { since = 'base' }: KindSpec = kindSpecs()[definition.kind]
   return listUsedPlugins(definition).reduce<number>(
     (level, name) => Math.max(level, FEATURES[pluginDeclarations().get(name)?.since ?? 'base']),

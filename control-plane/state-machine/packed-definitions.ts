@@ -40,6 +40,11 @@ export class PackedDefinitions {
     return this.#names.count
   }
 
+  /** The size of all packed texts. */
+  get bytes(): number {
+    return this.#texts.liveBytes
+  }
+
   /** The id of a definition, above 0; 0 if there is none with this name. */
   idOf(name: string): number {
     return this.#names.find(name)

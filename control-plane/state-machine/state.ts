@@ -139,6 +139,11 @@ export class ReplicatedState {
     return this.#definitions.count
   }
 
+  /** See `DefinitionMap.size`. */
+  get size(): DefinitionMap['size'] {
+    return this.#definitions.size
+  }
+
   countOf(kind: Kind): number {
     return this.#definitions.countOf(kind)
   }
@@ -364,16 +369,30 @@ export class ReplicatedState {
       // Routes do not depend on Consumers, and there may be a million.
       if (kind !== 'Consumer') this.#uncompiled.set(definitionKey(kind, name), step)
     }
-    const { atMs, author, origin, message, key, fingerprint } = command
+    const { atMs, author, origin, message, mark, key, fingerprint } = command
     const result = { ok: true, revision, results, isRepeat: false } as const
     const who = origin === undefined ? { author } : { author, origin }
-    const history: HistoryRecord<StoredDefinition> = { revision, atMs, ...who, message, changes }
+    const history: HistoryRecord<StoredDefinition> = {
+      revision,
+      atMs,
+      ...who,
+      message,
+      ...(mark && { mark }),
+      changes,
+    }
     const written: AppliedRecord = { type: 'revision', history, hash: this.#hash }
     const replaced = changes.flatMap(({ before }) => before ?? [])
     const remembered = this.#idempotency.remember({ key, fingerprint, result }, index)
     return {
       result,
-      change: { revision, hash: this.#hash, changes: steps, replaced, atMs },
+      change: {
+        revision,
+        hash: this.#hash,
+        changes: steps,
+        replaced,
+        atMs,
+        ...(mark && { marked: history }),
+      },
       records: [written, ...remembered],
     }
   }

@@ -38,6 +38,7 @@ export class TextStore {
   /** Whether a page is not shared with any view. */
   readonly #isOwn: boolean[] = []
   readonly #liveMin: number
+  #liveBytes = 0
 
   /**
    * `liveMin`: a segment is dropped when at most this share of it is in use. Use 0 if texts are deleted in the order in
@@ -49,6 +50,7 @@ export class TextStore {
 
   /** Stores a copy of `text` under an id, replacing an earlier text. */
   set(id: number, text: Buffer): void {
+    this.#liveBytes += text.length
     const last = this.#current
     const place = this.#append(id, text)
     const before = this.#placeOf(id)
@@ -62,6 +64,11 @@ export class TextStore {
     if (before === 0) return
     this.#place(id, 0)
     this.#release(before)
+  }
+
+  /** Total size of all texts. */
+  get liveBytes(): number {
+    return this.#liveBytes
   }
 
   /** Total size of all segments. */
@@ -118,7 +125,9 @@ export class TextStore {
     const number = Math.floor(place / UNITS)
     const segment = this.#segments[number]
     assert(segment !== null && segment !== undefined, 'a text lies in a segment')
-    segment.live -= recordBytes(segment.bytes.readUInt32LE((place % UNITS) * UNIT + 4))
+    const bytes = segment.bytes.readUInt32LE((place % UNITS) * UNIT + 4)
+    segment.live -= recordBytes(bytes)
+    this.#liveBytes -= bytes
     this.#releaseSegment(number)
   }
 

@@ -50,8 +50,14 @@ export const REMEDIES: Readonly<Record<ErrorCode, string>> = {
     'Confirmations and test requests reach a gateway through its watch. Try again when `raftway get gateways` shows it as connected.',
   ROLLOUT_RUNNING:
     'Wait until the rollout has ended, or end it with `raftway rollout promote` or `abort`. The field `rollout` has its id.',
+  CONFIRMATION_NEEDED:
+    'Read `risks`. If the write is intended, repeat it with the digest in `confirm`, as `?confirm=DIGEST` or `--confirm DIGEST`.',
+  CONFIG_TOO_LARGE:
+    'Delete or shrink definitions, or raise `--group-size-max` or `--config-size-max` on every node.',
+  TOO_MANY_WRITES:
+    'Wait for the time in `Retry-After`, and look for a program that writes in a loop. A token without a team has no such limit.',
   ROLLOUT_ENDED:
-    'To undo a promoted change, use `raftway revert`. To retry a withdrawn one, apply it again.',
+    'To undo a promoted change, use `raftway revert`. To retry a withdrawn one, apply it again and confirm it.',
   GATEWAY_CONNECTED:
     'Only a disconnected gateway can be forgotten. A gateway that you stop is removed from the list automatically.',
   MEMBER_EXISTS:

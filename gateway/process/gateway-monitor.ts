@@ -4,6 +4,7 @@ import type { Logger } from '#shared/base/logger.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { catalog } from '#shared/registry/catalog.ts'
 import { hostPortText } from '#shared/process/options.ts'
+import { LEAST_LEVEL, OWN_RELEASE } from '#shared/base/features.ts'
 import { VERSION } from '#shared/base/version.ts'
 import { PluginLoadMeter } from '../base/metrics/plugin-load.ts'
 import { FullCounters } from '../observe/events/full-counters.ts'
@@ -84,6 +85,7 @@ export class GatewayMonitor {
       hash: applied.hash,
       ...(served === null || served === watched ? {} : { otherCluster: served }),
       version: VERSION,
+      ...(OWN_RELEASE.featureLevel > LEAST_LEVEL && { featureLevel: OWN_RELEASE.featureLevel }),
       ...(catalog().custom.length > 0 && {
         plugins: catalog().custom.slice(0, REPORTED_PLUGINS_MAX),
       }),

@@ -146,6 +146,12 @@ const regainedSchema = z.strictObject({
 })
 
 const rolledBackSchema = writtenManySchema.extend({
+  kept: z
+    .array(z.string())
+    .optional()
+    .describe(
+      'Certificates that stay, because their earlier version is not valid now. Omitted: none.',
+    ),
   access: z
     .array(regainedSchema)
     .nullish()
@@ -160,7 +166,9 @@ const rolledBackSchema = writtenManySchema.extend({
 const revertedSchema = writtenManySchema.extend({
   kept: z
     .array(z.string())
-    .describe('Definitions whose change of access was not undone, such as `Consumer/alice`.'),
+    .describe(
+      'Definitions whose change of access was not undone, such as `Consumer/alice`, and Certificates whose earlier version is not valid now.',
+    ),
   managed: z
     .array(z.string())
     .optional()

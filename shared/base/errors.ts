@@ -70,7 +70,25 @@ export const ERROR_CODES = {
     retry: 'never',
     title: 'The idempotency key was used for another write',
   },
+  CONFIRMATION_NEEDED: {
+    status: 409,
+    blame: 'client',
+    retry: 'never',
+    title: 'The write looks like an accident',
+  },
+  CONFIG_TOO_LARGE: {
+    status: 422,
+    blame: 'client',
+    retry: 'never',
+    title: 'The config would be too large',
+  },
   // Admin API: the caller
+  TOO_MANY_WRITES: {
+    status: 429,
+    blame: 'client',
+    retry: 'same',
+    title: 'The team has written too much',
+  },
   UNAUTHENTICATED: {
     status: 401,
     blame: 'client',

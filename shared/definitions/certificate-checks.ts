@@ -34,6 +34,15 @@ export function pairFault(cert: string, key: string | null): Issue | null {
   }
 }
 
+/** Returns why the first certificate of a PEM text is not valid at `nowMs`. Null if it is, or if there is none. */
+export function findValidityFault(pem: string, nowMs: number): string | null {
+  const [leaf] = readChain(pem)
+  if (!leaf) return null
+  const { validFromDate: from, validToDate: to } = leaf
+  if (to.getTime() < nowMs) return `expired at ${to.toISOString()}`
+  return from.getTime() > nowMs ? `is not valid before ${from.toISOString()}` : null
+}
+
 /** Lists why clients may reject a valid Certificate at `nowMs`. Paths start at the definition. */
 export function certificateWarnings(
   spec: Parameters<typeof hostsOfCertificate>[0] & { readonly default?: boolean | undefined },
@@ -41,11 +50,7 @@ export function certificateWarnings(
 ): readonly Issue[] {
   const [leaf, ...issuers] = readChain(spec.certificate ?? '').filter((each) => each !== null)
   if (leaf === undefined) return []
-  const { validFromDate, validToDate } = leaf
-  const warnings: string[] = []
-  if (validToDate.getTime() < nowMs) warnings.push(`expired at ${validToDate.toISOString()}`)
-  if (validFromDate.getTime() > nowMs)
-    warnings.push(`is not valid before ${validFromDate.toISOString()}`)
+  const warnings = [findValidityFault(spec.certificate ?? '', nowMs) ?? []].flat()
   if (issuers.length > 0 && !issuers.some(({ publicKey }) => leaf.verify(publicKey)))
     warnings.push('is not signed by any of the certificates that follow it')
   const hosts = hostsOfCertificate(spec)

@@ -143,6 +143,8 @@ export const gatewayReportSchema = z.strictObject({
   /** The cluster that `revision` and `hash` belong to. Present only if the watched node is in a different one. */
   otherCluster: z.string().max(64).optional(),
   version: z.string().max(64),
+  /** See `shared/base/features.ts`. Omitted: the lowest. */
+  featureLevel: z.int().min(1).optional(),
   /** The operator's plugins. Omitted: none. */
   plugins: z.array(z.string().max(64)).max(REPORTED_PLUGINS_MAX).optional(),
   workers: z.int().min(0).max(1024).optional(),

@@ -102,6 +102,8 @@ export type Terminal = {
     aside<T>(describe: () => string | Promise<string>, work: () => Promise<T>): Promise<T>
   }
   readonly stdin: AsyncIterable<Uint8Array | string>
+  /** Asks for a line. Returns null if no person can type. */
+  prompt(question: string): Promise<string | null>
   /** Asks for a line without showing what is typed. Returns null if no person can type; then read `stdin`. */
   promptSecret(question: string): Promise<string | null>
   readonly env: Readonly<Record<string, string | undefined>>

@@ -9,7 +9,7 @@ export type Ran = { readonly exit: number; readonly out: string; readonly said: 
 /** The simulated environment of a command. */
 export type Around = {
   readonly stdin?: string
-  /** What a user types at hidden prompts, line by line. */
+  /** What a user types at prompts, line by line. */
   readonly typed?: readonly string[]
   readonly env?: Readonly<Record<string, string>>
   readonly cwd?: string
@@ -49,6 +49,7 @@ function keepingTerminal(around: Around = {}): {
     log: (message) => progress.log(message),
     progress,
     stdin: Readable.from(around.stdin === undefined ? [] : [Buffer.from(around.stdin)]),
+    prompt: async () => typed.shift() ?? null,
     promptSecret: async () => typed.shift() ?? null,
     env: around.env ?? {},
     cwd: around.cwd ?? process.cwd(),

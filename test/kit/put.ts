@@ -34,6 +34,18 @@ export function tryPut(
 
 /** Deletes every definition, so that the next test can use the same cluster. Revisions continue to grow. */
 export async function emptyConfig(url: string): Promise<void> {
-  const { status, text } = await call(url, 'PUT /v1/config', { json: { definitions: [] } })
+  const { status, text } = await confirming('PUT /v1/config', (line) =>
+    call(url, line, { json: { definitions: [] } }),
+  )
   if (status !== 200) throw new Error(`PUT /v1/config: ${status} ${text}`)
+}
+
+/** Makes a write, such as `PUT /v1/config`, and confirms its risks if it has any. */
+export async function confirming(
+  line: string,
+  send: (line: string) => Promise<Reply>,
+): Promise<Reply> {
+  const reply = await send(line)
+  if (reply.body?.code !== 'CONFIRMATION_NEEDED') return reply
+  return send(`${line}${line.includes('?') ? '&' : '?'}confirm=${reply.body.confirm}`)
 }

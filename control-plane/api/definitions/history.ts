@@ -6,7 +6,7 @@ import { parseKind, type Definition, type Kind } from '#shared/definitions/kinds
 import { hasManager } from '#shared/definitions/managed-by.ts'
 import { rawCall, sendLong, type Call, type IncomingCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
-import { sliced } from '#shared/process/slices.ts'
+import { runInSlices, sliced } from '#shared/process/slices.ts'
 import { invalidParameter } from '../input.ts'
 import { writeCall, type WriteHandler } from '../write.ts'
 import type { HistoryRecord, Origin, WriteResponse } from '../../ports.ts'
@@ -17,6 +17,7 @@ import {
 import { withOpenSecrets } from '../../access/seal-definition.ts'
 import { isSame, handleRevert } from './revert.ts'
 import { seenBy, shownTo, type Sees } from './shown.ts'
+import { findKeptCertificates } from '../../admission/rules/risks.ts'
 
 /** The response lists at most this many withheld credentials. */
 const WITHHELD_NAMED_MAX = 1_000
@@ -31,10 +32,13 @@ const handleRollback: WriteHandler<typeof CONFIG.rollBack> = async (
 ) => {
   const { revision, message, ifConfigRevision } = body
   const hasAccess = body.access === true
+  await api.plane.node.readBarrier(api.bounds.catchUpMs)
+  const then = await api.plane.state.configAt(revision)
+  const kept = await keptBy(api, then)
   // Computed before the write: afterwards, no error may hide that the write succeeded.
-  const expected = hasAccess && !dryRun ? null : await expectedBy(api, revision)
+  const expected = hasAccess && !dryRun ? null : await expectedBy(api, then)
   return {
-    action: { type: 'rollback', revision, ...(hasAccess ? { access: true } : {}) },
+    action: { type: 'rollback', revision, kept, ...(hasAccess ? { access: true } : {}) },
     message,
     ifConfigRevision,
     async buildResponse(written) {
@@ -42,7 +46,11 @@ const handleRollback: WriteHandler<typeof CONFIG.rollBack> = async (
       const about = hasAccess
         ? (expected ?? (await changedBy(api, written)))
         : { withheld: expected?.access.slice(0, WITHHELD_NAMED_MAX) ?? [] }
-      return { status: 200, revision: at, body: { revision: at, results, unchanged, ...about } }
+      return {
+        status: 200,
+        revision: at,
+        body: { revision: at, results, unchanged, ...about, ...(kept.length > 0 && { kept }) },
+      }
     },
   }
 }
@@ -236,11 +244,25 @@ type AccessChange = {
 /** A definition before and after a rollback; null if it does not exist. */
 type Pair = { readonly before: Definition | null; readonly after: Definition | null }
 
+/** The keys of the Certificates that a rollback leaves alone. */
+function keptBy(
+  { plane: { state }, clock }: ApiContext,
+  then: readonly Definition[],
+): Promise<string[]> {
+  const earlier = new Map(
+    then.filter(({ kind }) => kind === 'Certificate').map((each) => [each.name, each]),
+  )
+  const names = new Set([...earlier.values(), ...state.view('Certificate')].map(({ name }) => name))
+  const replacements = Array.from(names, (name) => ({
+    before: state.get('Certificate', name),
+    after: earlier.get(name),
+  }))
+  return runInSlices(findKeptCertificates(replacements, clock.now()), clock)
+}
+
 /** The effect of a rollback on credentials, based on the latest state. */
-async function expectedBy(api: ApiContext, revision: number): Promise<AccessChange> {
-  const { plane, bounds } = api
-  await plane.node.readBarrier(bounds.catchUpMs)
-  const then = await plane.state.configAt(revision)
+async function expectedBy(api: ApiContext, then: readonly Definition[]): Promise<AccessChange> {
+  const { plane } = api
   const change: AccessChange = { access: [], shutOut: [] }
   const consumers = new Set<string>()
   for await (const after of sliced(then)) {

@@ -18,6 +18,8 @@ import { withoutManaged } from '#shared/definitions/managed.ts'
 import { hasManager } from '#shared/definitions/managed-by.ts'
 import { hasSameOwnership, teamOf } from '#shared/definitions/ownership.ts'
 import { commonGroups } from '#shared/base/groups.ts'
+import { runInSlices } from '#shared/process/slices.ts'
+import { findKeptCertificates } from '../../admission/rules/risks.ts'
 
 /** What the reverted revisions did to one definition. `revision` is the last of them that changed it. */
 type RevertedChange = HistoryChange & { readonly revision: number }
@@ -28,7 +30,7 @@ type RevertedChange = HistoryChange & { readonly revision: number }
  *
  * Like a rollback, it never restores access: revoked keys stay revoked, deleted Consumers stay deleted, and Secrets stay as they are.
  * Teams stay too, and no definition goes back to an earlier team, or is shared again.
- * It skips definitions that another program manages.
+ * It skips definitions that another program manages, and keeps a valid Certificate if the earlier one has expired.
  */
 export const handleRevert: WriteHandler<typeof CONFIG.revert> = async ({ api, request }, body) => {
   // A new leader may not have applied them yet.
@@ -38,10 +40,20 @@ export const handleRevert: WriteHandler<typeof CONFIG.revert> = async ({ api, re
   const all = await combinedChanges(api, revisions, seenBy(api, request))
   const own = all.filter((change) => !isManaged(change))
   const managed = all.filter(isManaged).map(({ kind, name }) => definitionKey(kind, name))
-  const steps = own.flatMap((change) => undoing(api, change).map((step) => ({ change, step })))
-  const kept = own.filter(isKept).map(({ kind, name }) => definitionKey(kind, name))
+  const replacements = own.flatMap(({ kind, name, before }) =>
+    kind === 'Certificate'
+      ? { before: api.plane.state.get(kind, name), after: before ?? undefined }
+      : [],
+  )
+  const valid = await runInSlices(findKeptCertificates(replacements, api.clock.now()), api.clock)
+  const undone = own.filter(({ kind, name }) => !valid.includes(definitionKey(kind, name)))
+  const steps = undone.flatMap((change) => undoing(api, change).map((step) => ({ change, step })))
+  const kept = [
+    ...undone.filter(isKept).map(({ kind, name }) => definitionKey(kind, name)),
+    ...valid,
+  ]
   return {
-    action: { type: 'operations', operations: steps.map(({ step }) => step) },
+    action: { type: 'operations', operations: steps.map(({ step }) => step), isRevert: true },
     message: body.message,
     reword: (error) =>
       reworded(

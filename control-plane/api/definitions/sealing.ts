@@ -1,7 +1,7 @@
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { RaftwayError, type Issue } from '#shared/base/errors.ts'
 import { ISSUES_MAX } from '#shared/base/bounds.ts'
-import { certificateWarnings, pairFault } from '#shared/definitions/certificate-checks.ts'
+import { pairFault } from '#shared/definitions/certificate-checks.ts'
 import {
   holdsRedacted,
   mayHoldSecrets,
@@ -17,7 +17,7 @@ import type { ApiContext } from '../context.ts'
  * unchanged. Throws INVALID_DEFINITION or SEAL_KEY_MISSING with all issues, at the paths from `placeOf`.
  */
 export async function sealAll(
-  api: Pick<ApiContext, 'plane' | 'bounds' | 'sealKeys' | 'logger' | 'clock'>,
+  api: Pick<ApiContext, 'plane' | 'bounds' | 'sealKeys'>,
   definitions: readonly DefinitionInput[],
   placeOf: (at: number) => string,
 ): Promise<DefinitionInput[]> {
@@ -41,18 +41,16 @@ export async function sealAll(
   return sealed
 }
 
-/** Checks a Certificate with its key, which the schema cannot do if the key arrived sealed or redacted. Logs warnings. */
+/** Checks a Certificate with its key, which the schema cannot do if the key arrived sealed or redacted. */
 function checked(
-  { sealKeys, logger, clock }: Pick<ApiContext, 'sealKeys' | 'logger' | 'clock'>,
+  { sealKeys }: Pick<ApiContext, 'sealKeys'>,
   sealed: SealedDefinition,
 ): SealedDefinition {
   if (!sealed.ok || sealed.definition.kind !== 'Certificate') return sealed
-  const { name, spec } = withOpenSecrets(sealed.definition, sealKeys)
+  const { spec } = withOpenSecrets(sealed.definition, sealKeys)
   const fault = typeof spec.key === 'string' ? pairFault(spec.certificate ?? '', spec.key) : null
   if (fault !== null)
     return { ok: false, isKeyMissing: false, issues: [{ ...fault, path: `spec.${fault.path}` }] }
-  for (const { message } of certificateWarnings(spec, clock.now()))
-    logger.warn({ certificate: name }, `the certificate ${message}`)
   return sealed
 }
 

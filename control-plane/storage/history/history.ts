@@ -45,6 +45,8 @@ export type HistoryFilter = {
   /** Only revisions below this one. */
   readonly before?: number
   readonly skipsSelfService?: boolean
+  /** Only revisions with a `mark`, back to this time in milliseconds since 1970. */
+  readonly markedSinceMs?: number
   readonly limit: number
 }
 
@@ -74,11 +76,13 @@ export async function readDefinitionHistory(
   place: HistoryLocation,
   filter: HistoryFilter,
 ): Promise<HistoryRecord[]> {
-  const { kind, name, limit } = filter
+  const { kind, name, limit, markedSinceMs } = filter
   const newest = Math.min(place.revision, (filter.before ?? Infinity) - 1)
   if (limit < 1) return []
   const records: HistoryRecord[] = []
-  for await (const record of descending(place, newest)) {
+  const all =
+    markedSinceMs === undefined ? descending(place, newest) : marked(place, newest, markedSinceMs)
+  for await (const record of all) {
     if (filter.skipsSelfService === true && isSelfService(record)) continue
     // A cluster that was restored from a backup starts with a revision without changes. So revisions without changes
     // match if there is no filter.
@@ -241,6 +245,25 @@ async function* descending(
   }
 }
 
+/** The revisions with a `mark`, newest first. Of the others, only the head is decoded. */
+async function* marked(
+  place: HistoryLocation,
+  high: number,
+  sinceMs: number,
+): AsyncGenerator<HistoryRecord> {
+  const { disk, generation, snapshot, forgottenRevision } = place
+  if (high <= forgottenRevision) return
+  const range = historyRange(generation, forgottenRevision + 1, high + 1)
+  for await (const page of disk.pages(range, { snapshot, reverse: true })) {
+    for (const [key, sealed] of page) {
+      if (parseHistoryLocation(key).at > 0) continue
+      const { revision, atMs, mark } = historyHead(unsealed(key, sealed, disk.path))
+      if (atMs < sinceMs) return
+      if (mark !== undefined) yield* ascending(place, revision, revision)
+    }
+  }
+}
+
 async function* parts(
   { disk, snapshot, generation }: HistoryLocation,
   low: number,
@@ -264,9 +287,9 @@ function unsealed(key: Buffer, sealed: Buffer, path: string): Buffer {
 }
 
 function toRecord(head: HistoryHead, changes: readonly HistoryChange[]): HistoryRecord {
-  const { revision, atMs, author, origin, message } = head
+  const { revision, atMs, author, origin, message, mark } = head
   const who = origin === undefined ? { author } : { author, origin }
-  return { revision, atMs, ...who, message, changes }
+  return { revision, atMs, ...who, message, ...(mark && { mark }), changes }
 }
 
 function compacted(revision: number, compactedRevision: number): RaftwayError {

@@ -54,8 +54,11 @@ export async function measureLargeWrites(fleet: Fleet): Promise<void> {
     }
     return measure(what, async () => {
       const response = await fetch(url + path, init)
-      await response.arrayBuffer()
-      return response.status
+      const text = await response.text()
+      if (response.status !== 409) return response.status
+      const confirmed = await fetch(`${url}${path}?confirm=${JSON.parse(text).confirm}`, init)
+      await confirmed.arrayBuffer()
+      return confirmed.status
     })
   }
   try {

@@ -105,7 +105,10 @@ function Changes({ undo: { type, revision }, current, preview }: ChangesProps) {
   return (
     <>
       {kept.length === 0 ? null : (
-        <Notice type="warning">Changes of access are not reverted: {kept.join(', ')}.</Notice>
+        <Notice type="warning">
+          Changes of access and renewals of expired certificates are not reverted: {kept.join(', ')}
+          .
+        </Notice>
       )}
       {managed === undefined ? null : (
         <Notice type="warning">

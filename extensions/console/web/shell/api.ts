@@ -1,4 +1,5 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
+import { readRisks, type RiskReport } from '#shared/api/risks.ts'
 import type { Issue } from '#shared/base/errors.ts'
 import { onChange } from './live.ts'
 import { sessionHeaders } from './session-key.ts'
@@ -69,7 +70,33 @@ async function send(line: string, options: CallOptions = {}): Promise<Response> 
   const problem = await response.json().catch(() => ({}))
   const error = new ApiError(response.status, problem as ProblemDocument)
   if (error.status === 401) for (const listener of refusedListeners) listener(error)
-  throw error
+  const report = readRisks(error.problem)
+  if (report === null) throw error
+  const [route, search] = line.split('?')
+  const query = new URLSearchParams(search)
+  if (query.get('confirm') === report.confirm) throw error
+  // A preview changes nothing, so the question is left to the write that follows it.
+  if (query.get('dryRun') !== 'true' && (await askAbout(report)) === 'cancel')
+    throw new ApiError(error.status, { ...error.problem, detail: 'Nothing was changed.' })
+  query.set('confirm', report.confirm)
+  return send(`${route}?${query}`, options)
+}
+
+/** A write that waits for the user's decision. */
+export type RiskQuestion = RiskReport & { readonly resolve: (choice: 'write' | 'cancel') => void }
+
+let riskListener: ((question: RiskQuestion) => void) | null = null
+
+/** Lets `listener` decide on every write that needs a confirmation. */
+export function onRisks(listener: (question: RiskQuestion) => void): () => void {
+  riskListener = listener
+  return () => void (riskListener = null)
+}
+
+function askAbout(report: RiskReport): Promise<'write' | 'cancel'> {
+  return new Promise((resolve) =>
+    riskListener ? riskListener({ ...report, resolve }) : resolve('cancel'),
+  )
 }
 
 /** Saves a response as a file. A link could not send the key of the session. Throws ApiError. */

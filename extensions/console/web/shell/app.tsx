@@ -7,6 +7,7 @@ import { Toasts } from '../components/toast.tsx'
 import { PAGES } from '../pages.ts'
 import type { Page, PageProps } from './extensions.tsx'
 import { href, setQuery, useRoute, type Route } from './router.ts'
+import { RiskDialog } from './risk-dialog.tsx'
 import { Menu } from './menu.tsx'
 import { SessionProvider, SignIn, useSession, useSignedIn } from './session.tsx'
 import { useApi } from './api.ts'
@@ -51,6 +52,7 @@ function Frame({ session }: { readonly session: Session }) {
           <PageView key={page.path} page={page} route={{ path: rest, query: route.query }} />
         )}
       </main>
+      <RiskDialog />
       <Toasts />
     </div>
   )

@@ -56,7 +56,7 @@ export class Safeguards {
     ]
     this.#stops = [
       plane.onApplied((change) => {
-        if (plane.node.isLeader) sizes.onApplied(change)
+        if (plane.isLeader) sizes.onApplied(change)
         else sizes.reset()
         const { marked } = change
         // It only computes, and `Withdrawals` knows the revision from the first step on.

@@ -21,6 +21,7 @@ export function isSameButProgress(before: GatewayReport | null, report: GatewayR
   if (before === null) return false
   return (
     before.version === report.version &&
+    before.featureLevel === report.featureLevel &&
     before.otherCluster === report.otherCluster &&
     before.workers === report.workers &&
     before.source === report.source &&

@@ -67,11 +67,12 @@ test('a prune is so large that no single transaction deletes half', async () => 
   const { state } = cluster.node(0).plane
   for (const prefix of ['a', 'b'])
     await put(...manyApis(prefix, 10_001).map(({ name }) => ({ kind: 'Consumer', name, spec: {} })))
-  const refused = await run('apply --prune -f - -o json', [ada()])
+  const refused = await run('apply --prune --kinds Consumer -f - -o json', [ada()])
   expect([refused, state.countOf('Consumer')]).toMatchObject([asked('MASS_DELETION'), 20_002])
-  const { exit } = await run(`apply --prune -f - --confirm ${JSON.parse(refused.out).confirm}`, [
-    ada(),
-  ])
+  const { exit } = await run(
+    `apply --prune --kinds Consumer -f - --confirm ${JSON.parse(refused.out).confirm}`,
+    [ada()],
+  )
   expect([exit, state.countOf('Consumer')]).toEqual([0, 1])
 })
 
@@ -95,7 +96,7 @@ test('a team rewrites a large API until the history of all would be gone', async
   for (let at = 1; at < 40 && reply.status === 200; at++)
     reply = await a.write(megabyte('large', at))
   expect(reply.body).toMatchObject({ status: 429, code: 'TOO_MANY_WRITES' })
-  expect(Number(reply.headers.get('retry-after'))).toBe(reply.body.retryAfterSeconds)
+  expect(Number(reply.headers['retry-after'])).toBe(reply.body.retryAfterSeconds)
   expect(
     (await a.call('POST /v1/revert', { revision: cluster.node(0).plane.state.revision })).status,
   ).toBe(200)

@@ -66,8 +66,12 @@ test('errors name the nodes and gateways that lack a plugin', async () => {
   await Promise.all(gateways.map((gateway) => gateway.ready()))
   await fleet.connected(2)
   const quarantine = /gw2.*Api\/shop.*unknown plugin "tenant".*--plugins/
-  expect(await apply('--wait')).toEqual(ended(6, quarantine))
-  expect(await apply()).toEqual(ended(0, /warning: Api\/shop .*"tenant". Restart gw2 .* --plugins/))
+  let asked: unknown[] = []
+  await expect
+    .poll(async () => (asked = await apply('--dry-run')))
+    .toEqual(ended(4, /PLUGIN_MISSING: Api\/shop .*"tenant".* restart gw2 .* --plugins/))
+  const [, digest = ''] = /--confirm (\w+)/.exec(String(asked[1])) ?? []
+  expect(await apply('--wait', '--confirm', digest)).toEqual(ended(6, quarantine))
   expect(await raftway('get', 'gateways')).toEqual(ended(0, quarantine))
   expect(await raftway('doctor')).toEqual(ended(1, /gw2 cannot use Api\/shop[^]*--plugins/))
 

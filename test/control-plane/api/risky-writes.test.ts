@@ -42,7 +42,7 @@ function outcome({ body }: Reply): string {
 const secret = (name: string, value: string): Input => ({
   kind: 'Secret',
   name,
-  spec: { value, hosts: ['127.0.0.1'] },
+  spec: { value, hosts: ['http://127.0.0.1:1'] },
 })
 
 test('one digest confirms all risks of exactly these changes, on any leader, and the history records it', async () => {

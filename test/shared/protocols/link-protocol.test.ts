@@ -12,6 +12,7 @@ const OTHER: Required<GatewayReport> = {
   routes: 3,
   otherCluster: 'c1',
   version: '2',
+  featureLevel: 2,
   plugins: ['tenant'],
   forgetAfterMs: 180_000,
   workers: 4,

@@ -129,6 +129,24 @@ describe('a cluster with a gateway', needs('chromium'), () => {
     expect((await call(`${url}/v1/apis/blog`)).status).toBe(200)
   })
 
+  test('a risky write is made only after a confirmation', async () => {
+    await write('open the wiki', { op: 'put', kind: 'Api', name: 'wiki', spec: apiAt('wiki.test') })
+    const { body } = await call(`${url}/v1/apis/wiki`, 'DELETE')
+    await call(`${url}/v1/revert`, 'POST', { revision: body['revision'] })
+    const page = await open('apis/wiki', 'wiki')
+    await page.getByRole('button', { name: 'Delete' }).click()
+    const risks = page.getByRole('dialog', { name: 'Confirm a risky change' })
+    for (const [name, status] of [
+      ['Cancel', 200],
+      ['Write anyway', 404],
+    ] as const) {
+      await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click()
+      await risks.getByText('was withdrawn in revision').waitFor()
+      await risks.getByRole('button', { name }).click()
+      await expect.poll(async () => (await call(`${url}/v1/apis/wiki`)).status).toBe(status)
+    }
+  })
+
   test('Cluster transfers leadership', async () => {
     const page = await open('cluster', 'Cluster')
     await checkAndShoot(page, 'nodes')

@@ -100,6 +100,8 @@ test('a new certificate that does not match the stored key is refused', async ()
 })
 
 test('a certificate that clients would reject is accepted with a warning', async () => {
+  // Replacing a valid one would need a confirmation.
+  await call(node.url, 'DELETE /v1/certificates/shop')
   const stranger = await TestAuthority.make('shop')
   const cases = [
     [await authority.issue(['shop.example'], -0.5), 'expired'],

@@ -336,7 +336,9 @@ test('an import too large for one transaction is validated as a whole, and writt
   expect(applied.said).toContain('16 definitions are checked, and written in 2 transactions')
   expect((await raftway('explain GET /many/7')).out).toContain('many-7')
   const prune = 'apply -f - --prune --kinds Api -l many'
-  expect((await raftway(prune, { stdin: JSON.stringify([last]) })).said).toContain('15 deleted')
+  expect((await raftway(prune, { stdin: JSON.stringify([last]), typed: ['y'] })).said).toContain(
+    '15 deleted',
+  )
   await raftway('delete upstream last')
 })
 

@@ -17,6 +17,7 @@ import { addToken, callAs } from '../nodes/tokens.ts'
 import { SEAL_KEYS } from '../nodes/watched-node.ts'
 import { openWatch } from '../nodes/watches.ts'
 import { SEED } from '../seed.ts'
+import { confirming } from '../kit/put.ts'
 
 const TEAMS = ['a', 'b'] as const
 const NAMES = ['x', 'y'] as const
@@ -51,7 +52,9 @@ async function start() {
   )
   const tokens = new Map([['admin', cluster.adminToken]])
   const call = (holder: string, line: string, json?: object) =>
-    callAs(tokens.get(holder) ?? '', cluster.url(0), line, json === undefined ? {} : { json })
+    confirming(line, (each) =>
+      callAs(tokens.get(holder) ?? '', cluster.url(0), each, json === undefined ? {} : { json }),
+    )
   for (const team of TEAMS) {
     await call('admin', `PUT /v1/teams/${team}`, { spec: {} })
     tokens.set(team, await addToken(cluster, team, { role: 'editor', team }))

@@ -8,12 +8,13 @@ import { temporaryFolder } from '../kit/folders.ts'
 import { startCluster } from './cluster.ts'
 import { addToken, callAs } from './tokens.ts'
 import { SEAL_KEYS } from './watched-node.ts'
+import { confirming } from '../kit/put.ts'
 
 const HOUR_MS = 3_600_000
 
-/** Starts a node and a target for one test. */
-export async function start() {
-  const cluster = await startCluster(1, { auth: 'on', sealKeys: SEAL_KEYS })
+/** Starts nodes and a target for one test. */
+export async function start(nodes = 1) {
+  const cluster = await startCluster(nodes, { auth: 'on', sealKeys: SEAL_KEYS })
   const target = await startTarget((request, response) =>
     response.end(`${request.url} ${String(request.headers['x-key'] ?? '')}`.trim()),
   )
@@ -52,7 +53,7 @@ export async function start() {
     /** Starts a rollout that stays at its first step, and waits until the gateways serve that. */
     stage: async (definitions: readonly object[], step = 50) => {
       const body = { operations: puts(definitions), steps: [step], bakeMs: HOUR_MS }
-      const reply = await admin('POST /v1/rollouts', body)
+      const reply = await confirming('POST /v1/rollouts', (line) => admin(line, body))
       expect(reply.body).toMatchObject({ state: 'running' })
       const id = String(reply.body.id)
       await until('the first step', async () => (await statusOf(id)).step === 1)
@@ -88,6 +89,15 @@ export async function start() {
         stop: () => (running.delete(gateway), gateway.stop()),
       }
     },
+  }
+}
+
+/** Defaults that require rollouts. Without `bake`, they stay at their first step. */
+export function rule(options: object = {}, more: object = {}) {
+  return {
+    kind: 'Defaults',
+    name: 'default',
+    spec: { rollout: { steps: [50], bake: '1h', ...options }, ...more },
   }
 }
 

@@ -241,7 +241,7 @@ test('a rollout does not receive what another team creates under a name that it 
   const { revision } = await a.put(bank)
   expect((await a.call('POST /v1/revert', { revisions: [revision] })).status).toBe(200)
   expect(await received('a')).toContain('Secret/s')
-  await a.put(bank)
+  await a.put({ ...bank, labels: { attempt: 'second' } })
   for (const path of ['secrets/s', 'plans/gold'])
     expect((await a.call(`DELETE /v1/${path}`)).status).toBe(200)
   await b.put(secret(), plan('gold'))

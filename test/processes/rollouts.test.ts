@@ -92,10 +92,10 @@ test('a canary that is killed halts its rollout, and one without nodes returns t
   const reason = `gateway ${name} has disappeared`
   expect(await status(first, hasEnded)).toMatchObject({ state: 'halted', reason })
 
-  const second = await rollOut(specOf('/orders', 'new'), 600_000)
+  const second = await rollOut(specOf('/orders', 'next'), 600_000)
   const [next] = (await status(second, hasBegun))['canaries'] as string[]
   const { traffic = '' } = fleet.gateways.find((each) => each.name === next) ?? {}
-  const servesNew = async () => (await call(`${traffic}/orders`)).body['url'] === '/new' || null
+  const servesNew = async () => (await call(`${traffic}/orders`)).body['url'] === '/next' || null
   await eventually('the canary serves the change', servesNew)
   await Promise.all(fleet.nodes.map((node) => node.kill('SIGKILL')))
   await allServe('/old')

@@ -4,6 +4,7 @@ import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
 import { addToken, callAs } from '#test/nodes/tokens.ts'
+import { confirming } from '#test/kit/put.ts'
 
 let cluster: Cluster
 
@@ -15,7 +16,9 @@ afterAll(() => cluster.close())
 const as =
   (token: string) =>
   (line: string, json?: object): ReturnType<typeof callAs> =>
-    callAs(token, cluster.url(0), line, json === undefined ? {} : { json })
+    confirming(line, (each) =>
+      callAs(token, cluster.url(0), each, json === undefined ? {} : { json }),
+    )
 const admin = (line: string, json?: object) => as(cluster.adminToken)(line, json)
 
 const API = { routes: [{ path: '/' }], upstream: 'http://127.0.0.1:9001' }

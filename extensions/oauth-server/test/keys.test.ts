@@ -16,6 +16,7 @@ import { startCluster } from '#test/nodes/cluster.ts'
 import { operationsOf, startGroups } from '#test/nodes/group-cluster.ts'
 import { addToken } from '#test/nodes/tokens.ts'
 import { CLIENT, decode, server, startIssuer } from './issuer.ts'
+import { confirming } from '#test/kit/put.ts'
 
 const ISSUER = 'https://auth.example/oauth'
 const DAY_MS = 86_400_000
@@ -172,9 +173,9 @@ test('a reference to an issuer never fetches keys, whatever becomes of the issue
         rollback: ['rollback', { revision }],
         revert: ['revert', { revision }],
       } as const
-      const { status, body } = await admin(
+      const { status, body } = await confirming(
         `POST /v1/${writes[step][0]}?wait=applied`,
-        writes[step][1],
+        (line) => admin(line, writes[step][1]),
       )
       if (status === 200) revisions.push(body.revision)
       expect(await call(forged)).toBeOneOf([401, 404, 503])

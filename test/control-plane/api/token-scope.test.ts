@@ -10,6 +10,8 @@ import type { Reply } from '../../conformance/api-client.ts'
 import { CALLS } from './rights-table.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { addTeam, addToken, callAs } from '../../nodes/tokens.ts'
+import { confirming } from '#test/kit/put.ts'
+import { catalog } from '#shared/registry/catalog.ts'
 
 const A = { team: 'a' }
 const B = { team: 'b' }
@@ -34,7 +36,9 @@ beforeAll(async () => {
 afterAll(() => running.close())
 
 beforeEach(async () => {
-  const reply = await as('admin', 'PUT /v1/config', { definitions: [...OF_A, ...OF_B] })
+  const reply = await confirming('PUT /v1/config', (line) =>
+    as('admin', line, { definitions: [...OF_A, ...OF_B] }),
+  )
   if (reply.status !== 200) throw new Error(reply.text)
 })
 
@@ -101,7 +105,13 @@ describe('the token of a team sees', () => {
     'only its own definitions, in every call: %s',
     async (who) => {
       const quarantined = ['payroll', 'shop'].map((name) => ({ kind: 'Api', name, reason: 'no' }))
-      const report = { revision: 1, hash: 'ab'.repeat(32), version: '1', quarantined }
+      const report = {
+        revision: 1,
+        hash: 'ab'.repeat(32),
+        version: '1',
+        quarantined,
+        plugins: catalog().custom,
+      }
       expect((await as('admin', 'POST /v1/gateways/gw1/report', report)).status).toBe(204)
       const named = ['shop', 'shop-till', 'shop-pool', 'payroll', 'payroll-clerk', 'payroll-rest']
       const lines = CALLS.filter((line) => line.startsWith('GET ') && !/\/(watch|live)/.test(line))

@@ -18,11 +18,11 @@ test('the overview follows rollouts, and aborts or promotes them', needs('chromi
   const errors = errorsOf(page)
   const panel = page.getByRole('region', { name: 'Rollouts' })
   const spec = { routes: [{ path: '/' }], upstream: 'http://127.0.0.1:9' }
-  const operations = [{ op: 'put', kind: 'Api', name: 'shop', spec }]
   for (const [button, state, status] of [
     ['Abort', 'aborted', 404],
     ['Promote', 'promoted', 200],
   ] as const) {
+    const operations = [{ op: 'put', kind: 'Api', name: 'shop', labels: { state }, spec }]
     await call(`${api}/v1/rollouts`, 'POST', { operations, steps: [10, 50] })
     await panel.getByText('too few requests to judge: 0').waitFor()
     await page.getByRole('link', { name: /^Rollout \d+ is in progress/ }).waitFor()
@@ -33,5 +33,13 @@ test('the overview follows rollouts, and aborts or promotes them', needs('chromi
     await panel.getByText(`${state} by`).waitFor()
     expect((await call(`${api}/v1/apis/shop`)).status).toBe(status)
   }
+  await call(`${api}/v1/defaults/default`, 'PUT', {
+    spec: { rollout: { steps: [50], bake: '1h' } },
+  })
+  await page.goto(`${api}/console/#/apis/shop`)
+  await page.getByRole('button', { name: 'Delete' }).click()
+  await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click()
+  await page.getByText(/^Rollout \d+ has started/).waitFor()
+  await panel.getByRole('button', { name: 'Abort' }).waitFor()
   expect(errors).toEqual([])
 })

@@ -60,9 +60,10 @@ export async function start(nodes = 1) {
       await settle()
       return id
     },
-    run: (line: string, definitions: readonly object[] = []) =>
+    run: (line: string, definitions: readonly object[] = [], typed: readonly string[] = []) =>
       raftway(line.split(' '), {
         stdin: definitions.map((each) => JSON.stringify(each)).join('\n---\n'),
+        typed,
         env: { RAFTWAY_CONTROL: cluster.url(0), RAFTWAY_TOKEN: cluster.adminToken },
       }),
     gateway: async (

@@ -148,7 +148,8 @@ test('a Secret that is deleted with its API stays until the promotion', async ()
     ['abort', 1, '/old/ v', 200],
     ['promote', 0, 404, 404],
   ] as const) {
-    const deleting = run('delete api/shop secret/s --expect 404 --wait')
+    // The second attempt repeats what was aborted.
+    const deleting = run('delete api/shop secret/s --expect 404 --wait', [], ['y'])
     await expect.poll(() => canary.get()).toBe(404)
     await run(`rollout ${verb}`)
     expect([(await deleting).exit, await canary.get()]).toEqual([exit, served])

@@ -17,6 +17,7 @@ import {
   type StagingArguments,
 } from './staged-write.ts'
 import { readDuration } from './start/option-values.ts'
+import { writeConfirmed } from './confirmation.ts'
 
 const STOPPED_NAMED_MAX = 20
 
@@ -31,6 +32,11 @@ export const WAIT_OPTIONS = {
     type: 'string',
     default: '30s',
     describe: 'how long --wait waits; after that, exit 6 with the gateways that are behind',
+  },
+  confirm: {
+    type: 'string',
+    isFlagOnly: true,
+    describe: 'accept the risks of this write, with the digest that its refusal printed',
   },
 } as const satisfies OptionSpecs
 
@@ -61,8 +67,10 @@ export async function writeAndWait<C extends WriteContract>(
   args: WaitArguments,
 ): Promise<ResponseOf<C>> {
   const query = { ...input.query, ...readStagingQuery(args) }
-  const response = await writeInTurn(context, () =>
-    sendWrite(context, contract, { ...input, query }, args),
+  const response = await writeConfirmed(context.terminal, args, (confirm) =>
+    writeInTurn(context, () =>
+      sendWrite(context, contract, { ...input, query: { ...query, confirm } }, args),
+    ),
   )
   const { id } = response as Pick<WrittenMany, 'id'> // Every write with the status 202 has it.
   if (id === undefined || contract.otherResponses?.[202] === undefined) return response

@@ -362,7 +362,12 @@ function toChanges(staged: StagedDefinition): readonly DefinitionChange[] {
   )
 }
 
-function toIndexChange({ kind, name, after }: StoredChange): DefinitionChange<HashedDefinition> {
+/** A change as `GroupIndex` accepts it. */
+export function toIndexChange({
+  kind,
+  name,
+  after,
+}: Pick<StoredChange, 'kind' | 'name' | 'after'>): DefinitionChange<HashedDefinition> {
   return after === null ? { op: 'delete', kind, name } : { op: 'put', definition: after }
 }
 

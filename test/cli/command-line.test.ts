@@ -252,6 +252,7 @@ describe('options', () => {
       tick: '20ms',
       heartbeat: '60ms',
       election: '300ms',
+      'group-size-max': '32MiB',
       'heal-corrupt': 'on',
       'disk-reserve': '64MiB',
       'scrub-rate': '2MiB',

@@ -21,6 +21,7 @@ import { SEAL_KEYS } from '../nodes/watched-node.ts'
 import { kindSchema } from '#shared/definitions/spec-schemas.ts'
 import { kindNames } from '#shared/definitions/kinds.ts'
 import { ADDRESS_FIELDS, DIALLERS, type Written } from './diallers.ts'
+import { confirming } from '../kit/put.ts'
 
 const QUIET = { debug() {}, info() {}, warn() {}, error() {} }
 
@@ -32,13 +33,13 @@ beforeAll(async () => {
 afterAll(() => cluster.close())
 
 const admin = (line: string, json: unknown): Promise<Reply> =>
-  callAs(cluster.adminToken, cluster.url(0), line, { json })
+  confirming(line, (each) => callAs(cluster.adminToken, cluster.url(0), each, { json }))
 
 /** Sends a write, or starts its rollout. */
 function write(token: string, all: readonly Written[], how = 'transactions'): Promise<Reply> {
   const operations = all.map((each) => ({ op: 'put', ...each }))
   const json = { operations, ...(how === 'rollouts' && { steps: [50] }) }
-  return callAs(token, cluster.url(0), `POST /v1/${how}`, { json })
+  return confirming(`POST /v1/${how}`, (line) => callAs(token, cluster.url(0), line, { json }))
 }
 
 /** Aborts the rollouts, and replaces the config. */

@@ -10,6 +10,7 @@ import { startCluster } from './cluster.ts'
 import { addToken, callAs } from './tokens.ts'
 import { SEAL_KEYS } from './watched-node.ts'
 import { KEY_AUTH } from '../kit/key-plugin.ts'
+import { confirming } from '../kit/put.ts'
 
 export type Input = {
   readonly kind: string
@@ -66,11 +67,11 @@ export async function startGroups(nodes = 1) {
         ...more,
       },
     }),
-    /** Writes definitions and waits for the gateways. */
+    /** Writes definitions, confirms their risks, and waits for the gateways. */
     put: async (...definitions: readonly Input[]) => {
-      const reply = await admin('POST /v1/transactions?wait=applied&timeoutMs=30000', {
-        operations: operationsOf(definitions),
-      })
+      const reply = await confirming('POST /v1/transactions?wait=applied&timeoutMs=30000', (line) =>
+        admin(line, { operations: operationsOf(definitions) }),
+      )
       expect([reply.status, reply.body.issues]).toEqual([200, undefined])
       expect(reply.body.rollout.behind).toEqual([])
       return reply.body

@@ -8,6 +8,7 @@ import { temporaryFolder } from '../kit/folders.ts'
 import { startCluster } from './cluster.ts'
 import { addToken, callAs } from './tokens.ts'
 import { SEAL_KEYS } from './watched-node.ts'
+import { confirming } from '../kit/put.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -52,16 +53,17 @@ export async function start(nodes = 1) {
     /** Starts a rollout that stays at its first step, and waits until the gateways serve that. */
     stage: async (definitions: readonly object[], step = 50) => {
       const body = { operations: puts(definitions), steps: [step], bakeMs: HOUR_MS }
-      const reply = await admin('POST /v1/rollouts', body)
+      const reply = await confirming('POST /v1/rollouts', (line) => admin(line, body))
       expect(reply.body).toMatchObject({ state: 'running' })
       const id = String(reply.body.id)
       await until('the first step', async () => (await statusOf(id)).step === 1)
       await settle()
       return id
     },
-    run: (line: string, definitions: readonly object[] = []) =>
+    run: (line: string, definitions: readonly object[] = [], typed: readonly string[] = []) =>
       raftway(line.split(' '), {
         stdin: definitions.map((each) => JSON.stringify(each)).join('\n---\n'),
+        typed,
         env: { RAFTWAY_CONTROL: cluster.url(0), RAFTWAY_TOKEN: cluster.adminToken },
       }),
     gateway: async (

@@ -178,7 +178,10 @@ test('a change halts if its target implements no gRPC method or redirects every 
     const { exit, out, said } = await run(line, [api(version, { upstream })])
     expect([exit, out + said]).toEqual([1, expect.stringContaining(reason)])
   }
-  expect((await run(`${line} --expect 308,UNIMPLEMENTED`, [api('new', { upstream })])).exit).toBe(0)
+  const again = (more: string) =>
+    run(`${line} --expect 308,UNIMPLEMENTED ${more}`, [api('new', { upstream })])
+  const { confirm } = JSON.parse((await again('-o json')).out)
+  expect((await again(`--confirm ${confirm}`)).exit).toBe(0)
 })
 
 test('a staged Certificate is served by its canary, and its key is never shown', async () => {

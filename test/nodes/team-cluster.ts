@@ -3,6 +3,7 @@ import { expect } from 'vitest'
 import { operationsOf, startGroups, type Input } from './group-cluster.ts'
 import { addToken } from './tokens.ts'
 import { openWatch } from './watches.ts'
+import { confirming } from '../kit/put.ts'
 
 /** The Team `a` or `b`, with changes to its lists. */
 export function team(name: string, changes: object = {}): Input {
@@ -22,13 +23,15 @@ export async function startTeams() {
       token,
       call,
       write,
-      /** Starts a rollout that stays at its first step. */
+      /** Starts a rollout that stays at its first step, and confirms its risks. */
       stage: (...all: readonly Input[]) =>
-        call('POST /v1/rollouts', {
-          operations: operationsOf(all),
-          steps: [50],
-          bakeMs: 3_600_000,
-        }),
+        confirming('POST /v1/rollouts', (line) =>
+          call(line, {
+            operations: operationsOf(all),
+            steps: [50],
+            bakeMs: 3_600_000,
+          }),
+        ),
       /** Like `write`, and expects success. */
       put: async (...all: readonly Input[]) => {
         const { status, body } = await write(...all)

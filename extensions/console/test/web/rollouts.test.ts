@@ -18,11 +18,11 @@ test('the overview follows rollouts, and aborts or promotes them', needs('chromi
   const errors = errorsOf(page)
   const panel = page.getByRole('region', { name: 'Rollouts' })
   const spec = { routes: [{ path: '/' }], upstream: 'http://127.0.0.1:9' }
-  const operations = [{ op: 'put', kind: 'Api', name: 'shop', spec }]
   for (const [button, state, status] of [
     ['Abort', 'aborted', 404],
     ['Promote', 'promoted', 200],
   ] as const) {
+    const operations = [{ op: 'put', kind: 'Api', name: 'shop', labels: { state }, spec }]
     await call(`${api}/v1/rollouts`, 'POST', { operations, steps: [10, 50] })
     await panel.getByText('too few requests to judge: 0').waitFor()
     await page.getByRole('link', { name: /^Rollout \d+ is in progress/ }).waitFor()

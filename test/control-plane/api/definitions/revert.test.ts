@@ -4,7 +4,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { call, type Reply } from '#test/conformance/api-client.ts'
 import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
 import { readSealKeys } from '#shared/definitions/secrets/seal.ts'
-import { emptyConfig } from '#test/kit/put.ts'
+import { confirming, emptyConfig } from '#test/kit/put.ts'
 
 const SEAL_KEYS = readSealKeys('5'.repeat(64))
 
@@ -26,7 +26,7 @@ const api = (name: string, path: string): object => ({
 })
 
 async function write(...operations: readonly object[]): Promise<number> {
-  const reply = await ask('POST /v1/transactions', { operations })
+  const reply = await confirming('POST /v1/transactions', (line) => ask(line, { operations }))
   expect(reply.text).toContain('"revision"')
   return Number(reply.body.revision)
 }

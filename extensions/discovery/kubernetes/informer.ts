@@ -10,6 +10,8 @@ const RETRY_MS_MIN = 100
 const RETRY_MS_MAX = 5_000
 /** How often to look for a custom resource whose definition is not installed. */
 const ABSENT_RETRY_MS = 10_000
+/** An API server that is starting may respond with 404 for a collection that exists (kubernetes#71218), so one such response proves nothing. */
+const ABSENT_RESPONSES_MIN = 4
 
 /** What all objects have. Those without a namespace have none in `metadata`. */
 export type KubeObject = {
@@ -39,7 +41,7 @@ export type InformerOptions<T> = {
   readonly onSynced?: () => void
   /** Called for each failure. The informer keeps its objects, and retries. */
   readonly onError: (error: unknown) => void
-  /** A collection that does not exist counts as empty. For custom resources that may be installed later. */
+  /** A collection that does not exist counts as empty, unless it has had objects until now. For custom resources that may be installed later. */
   readonly isOptional?: boolean | undefined
   /** How long one watch lasts. A connection that is open for a quarter longer is dead. Default 60. */
   readonly watchSeconds?: number
@@ -65,6 +67,8 @@ export class Informer<T extends KubeObject> {
   readonly objects = new Map<string, T>()
   /** Whether the first list is complete. */
   isSynced = false
+  /** The number of objects that were missing from a list, although no watch had reported their deletion. */
+  lostCount = 0
   readonly #client: KubernetesClient
   readonly #options: InformerOptions<T>
   readonly #stop = new AbortController()
@@ -84,7 +88,7 @@ export class Informer<T extends KubeObject> {
   /** Never rejects. */
   async #run(): Promise<void> {
     const { signal } = this.#stop
-    for (let failures = 0; !signal.aborted; failures++) {
+    for (let failures = 0, misses = 0; !signal.aborted; failures++) {
       try {
         let version = await this.#list()
         for (;;) {
@@ -96,9 +100,13 @@ export class Informer<T extends KubeObject> {
           else failures = 0
         }
       } catch (error) {
-        const isAbsent = this.#options.isOptional === true && hasStatus(error, 404)
+        const mayBeAbsent =
+          this.#options.isOptional === true && this.objects.size === 0 && hasStatus(error, 404)
+        misses = mayBeAbsent ? misses + 1 : 0
+        const isAbsent = misses >= ABSENT_RESPONSES_MIN
         if (isAbsent) this.#replace(new Map())
-        else if (!signal.aborted && !hasStatus(error, 410)) this.#options.onError(error)
+        else if (!mayBeAbsent && !signal.aborted && !hasStatus(error, 410))
+          this.#options.onError(error)
         const pauseMs = isAbsent ? ABSENT_RETRY_MS : backoffMs(failures, RETRY_MS_MIN, RETRY_MS_MAX)
         await sleep(withJitter(pauseMs, Math.random()), undefined, { signal }).catch(() => {})
       }
@@ -130,6 +138,7 @@ export class Informer<T extends KubeObject> {
       if (resourceVersion !== object.metadata.resourceVersion || uid !== object.metadata.uid)
         this.#set(key, object)
     }
+    this.lostCount += this.objects.size - found.size
     for (const key of this.objects.keys()) if (!found.has(key)) this.#set(key, undefined)
     this.isSynced = true
     this.#options.onSynced?.()

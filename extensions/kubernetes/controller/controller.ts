@@ -16,6 +16,7 @@ import { Translator } from '../translate/translator.ts'
 import { CheckedPlugins } from './checked-plugins.ts'
 import { DataPlanes, DEPLOYMENTS, GROUP_LABEL, type Deployment } from './data-planes.ts'
 import { DefinitionWriter } from './definitions.ts'
+import { CONFIRM_ANNOTATION } from './held-changes.ts'
 import { whileLeading } from './lease.ts'
 import { StatusWriter } from './status-writer.ts'
 
@@ -129,6 +130,8 @@ export class Controller {
   #definitionsStep(definitions: DefinitionWriter, signal: AbortSignal): () => Promise<Output> {
     /** When the definitions were last read. Null after a failure: the state of the nodes is then unknown. */
     let knownAtMs: number | null = null
+    let lostBefore = 0
+    let logged: readonly string[] = []
     const translator = new Translator()
     const plugins = new CheckedPlugins({
       onChecked: () => this.#translation.wake(),
@@ -139,14 +142,25 @@ export class Controller {
     return async () => {
       let readAtMs = knownAtMs
       knownAtMs = null
-      if (readAtMs === null || performance.now() - readAtMs >= RESYNC_MS) {
+      if (readAtMs === null || definitions.isWaiting || performance.now() - readAtMs >= RESYNC_MS) {
         await definitions.read()
         translator.retry()
         readAtMs = performance.now()
       }
       const RoutePlugins = await plugins.select(this.#objects.RoutePlugins)
       const output = translator.translate({ ...this.#objects, RoutePlugins })
-      await definitions.write(output.definitions, signal)
+      const lost = this.#informers.reduce((sum, { lostCount }) => sum + lostCount, 0)
+      const hasLostObjects = lost > lostBefore
+      lostBefore = lost
+      const { GatewayClass, IngressClass } = this.#objects
+      const confirmed = [...GatewayClass.values(), ...IngressClass.values()].flatMap(
+        ({ metadata }) => metadata.annotations?.[CONFIRM_ANNOTATION]?.split(/[\s,]+/) ?? [],
+      )
+      await definitions.write(output.definitions, signal, { hasLostObjects, confirmed })
+      const reports = definitions.held.reports.map(({ message }) => message)
+      for (const reason of reports)
+        if (!logged.includes(reason)) this.#options.logger.warn({ reason }, 'a change is held back')
+      logged = reports
       knownAtMs = readAtMs
       return output
     }
@@ -176,7 +190,7 @@ export class Controller {
         if (!this.isReady) return RESYNC_MS
         written = await writeDefinitions()
         for (const each of [this.#planes, this.#statuses]) each.wake()
-        return RESYNC_MS
+        return definitions.isWaiting ? GATEWAYS_POLL_MS : RESYNC_MS
       }),
       loop('gateways', this.#planes, async () => {
         if (written === null) return RESYNC_MS
@@ -184,10 +198,12 @@ export class Controller {
           planes.forget()
           appliedAtMs = performance.now()
         }
-        const isComplete = await planes.write(written.planes, signal).catch((error: unknown) => {
-          planes.forget()
-          throw error
-        })
+        const isComplete = await planes
+          .write(written.planes, signal, definitions.held)
+          .catch((error: unknown) => {
+            planes.forget()
+            throw error
+          })
         this.#statuses.wake()
         return isComplete ? RESYNC_MS : GATEWAYS_POLL_MS
       }),

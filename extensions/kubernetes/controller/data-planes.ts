@@ -88,7 +88,11 @@ export class DataPlanes {
   }
 
   /** Applies what has changed. A failure is noted for its group, and retried by the next call. Returns whether all succeeded. */
-  async write(planes: readonly DataPlane[], signal: AbortSignal): Promise<boolean> {
+  async write(
+    planes: readonly DataPlane[],
+    signal: AbortSignal,
+    { doubtsDeletions }: { readonly doubtsDeletions: boolean },
+  ): Promise<boolean> {
     const { client, control, template, deployments } = this.#options
     if (template === null) return true
     const tokens = (this.#tokens ??= new Map(
@@ -101,6 +105,8 @@ export class DataPlanes {
       await this.#apply(plane, tokens, signal).catch((error: unknown) =>
         this.#failures.set(plane.group, describeError(error)),
       )
+    // Routes that stay need their gateways.
+    if (doubtsDeletions) return this.#failures.size === 0
     const groups = new Set(planes.map(({ group }) => group))
     const wanted = new Set([...groups].map(formatTokenName))
     for (const { metadata } of deployments.values()) {

@@ -3,6 +3,7 @@ import { listAll } from '#cli/definitions.ts'
 import { CONFIG } from '#shared/api/config.ts'
 import { definitionContracts } from '#shared/api/definitions.ts'
 import { PROBLEMS } from '#shared/api/problems.ts'
+import { ROLLOUTS } from '#shared/api/rollouts.ts'
 import { ApiProblem } from '#cli/command/failures.ts'
 import { listDocumentPaths } from '#shared/definitions/embedded/documents.ts'
 import { managedBy } from '#shared/definitions/managed-by.ts'
@@ -17,25 +18,28 @@ import {
   withoutUnusedSecrets,
   type TranslatedDefinition,
 } from '../translate/output.ts'
+import {
+  HeldChanges,
+  type DesiredDefinition,
+  type Operation,
+  type StoredDefinition,
+} from './held-changes.ts'
 
 /** In the order in which they may refer to each other. */
 const KINDS = ['Secret', 'Upstream', 'Certificate', 'Listener', 'Api', 'Stream'] as const
 /** A node reports only some of the issues of a write. Each round removes at least one definition. */
 const ROUNDS_MAX = 1_000
 
-type DesiredDefinition = TranslatedDefinition & { readonly text: string }
+/** A Kubernetes object cannot say that it means to refuse requests, so these statuses never halt a rollout. */
+const EXPECTED_STATUSES = '401,403,404,429'
+const MESSAGE_PREFIX = 'Kubernetes: '
 
-/** What the nodes have. `text` is null if this process has not written it. */
-type StoredDefinition = Pick<TranslatedDefinition, 'kind' | 'name'> &
-  Partial<Pick<TranslatedDefinition, 'owner' | 'group'>> & {
-    readonly text: string | null
-    readonly revision: number
-  }
-
-type Operation = {
-  readonly key: string
-  readonly wanted: DesiredDefinition | null
-  readonly stored: StoredDefinition | undefined
+/** What the controller knows about a translation. */
+type Evidence = {
+  /** Since the last one, objects have vanished without an event for their deletion. */
+  readonly hasLostObjects?: boolean
+  /** Digests that an administrator has confirmed. */
+  readonly confirmed?: readonly string[]
 }
 
 /**
@@ -45,7 +49,14 @@ type Operation = {
 export class DefinitionWriter {
   /** By owner: why one of its definitions is not served as written. */
   faults: ReadonlyMap<string, string> = new Map()
+  /** What the last `write` has left unwritten. */
+  held = new HeldChanges(new Set(), new Set())
   readonly #client: ControlClient
+  /** The keys of the last translation, and the stored ones that have left a translation while the controller watched. */
+  #translatedKeys = new Set<string>()
+  #seenDeletions = new Set<string>()
+  /** The groups of the controller's running rollouts, by id. */
+  #rollouts = new Map<string, readonly string[]>()
   #stored = new Map<string, StoredDefinition>()
   /** By `OWNER GROUP`: the revision of its last change. */
   readonly #revisions = new Map<string, number>()
@@ -60,7 +71,12 @@ export class DefinitionWriter {
 
   /** The revision that the gateways of a group need, to serve the definitions of an object. */
   requiredRevision(owner: string, group: string): number {
-    return this.#revisions.get(`${owner} ${group}`) ?? 0
+    return this.held.owners.has(owner) ? Infinity : (this.#revisions.get(`${owner} ${group}`) ?? 0)
+  }
+
+  /** Whether a rollout is about to change what the nodes have or accept. Call `read` and `write` again soon. */
+  get isWaiting(): boolean {
+    return this.held.isWaiting || this.#rollouts.size > 0
   }
 
   /** The object that a definition belongs to. */
@@ -70,6 +86,12 @@ export class DefinitionWriter {
 
   /** Reads what the nodes have, so that the next `write` undoes changes by others, and retries what was refused. Rejects as the client. */
   async read(): Promise<void> {
+    // First, so that a rollout that ends meanwhile causes another call.
+    const rollouts = (await this.#client.call(ROLLOUTS.listRollouts)).items
+    const own = rollouts.filter(
+      ({ state, message }) => state === 'running' && message?.startsWith(MESSAGE_PREFIX),
+    )
+    this.#rollouts = new Map(own.map(({ id, groups }) => [id, groups]))
     const stored = new Map<string, StoredDefinition>()
     const label = Object.entries(MANAGED_LABELS).map((pair) => pair.join('='))
     for (const kind of KINDS) {
@@ -98,6 +120,7 @@ export class DefinitionWriter {
   async write(
     definitions: ReadonlyMap<string, TranslatedDefinition>,
     signal: AbortSignal,
+    { hasLostObjects = false, confirmed }: Evidence = {},
   ): Promise<void> {
     const all = new Map(
       Array.from(withoutUnusedSecrets(definitions), ([key, each]) => [
@@ -105,14 +128,23 @@ export class DefinitionWriter {
         getOrCreate(WITH_TEXT, each, withText),
       ]),
     )
+    const seen = hasLostObjects
+      ? this.#seenDeletions
+      : this.#seenDeletions.union(this.#translatedKeys)
+    this.#seenDeletions = seen.difference(all).intersection(this.#stored)
+    this.#translatedKeys = new Set(all.keys())
+    const held = new HeldChanges(this.#seenDeletions, new Set(confirmed))
     for (let round = 0; round < ROUNDS_MAX; round++) {
       const wanted = this.#usable(all)
-      const operations = this.#differences(wanted)
+      const operations = held.selectNext(this.#differences(wanted))
       const invalid = operations.filter(({ wanted: each }) => each !== null && !this.#isValid(each))
       if (invalid.length > 0) continue
-      if (operations.length === 0) return
+      if (operations.length === 0) {
+        this.held = held
+        return
+      }
       signal.throwIfAborted()
-      await this.#commit(firstBatch(operations))
+      await this.#commit(firstBatch(operations), held)
     }
     throw new Error('the nodes keep refusing definitions')
   }
@@ -183,8 +215,8 @@ export class DefinitionWriter {
     return parsed.ok
   }
 
-  /** Notes the definitions that the nodes refuse. Nothing is written then. */
-  async #commit(batch: readonly Operation[]): Promise<void> {
+  /** Notes the definitions that the nodes refuse or hold back. Nothing is written then. */
+  async #commit(batch: readonly Operation[], held: HeldChanges, confirm?: string): Promise<void> {
     const operations = batch.map(({ wanted, stored }) => {
       const ifRevision = stored?.revision ?? 0
       return wanted === null
@@ -194,22 +226,29 @@ export class DefinitionWriter {
     const owners = [
       ...new Set(batch.flatMap(({ wanted, stored }) => (wanted ?? stored)?.owner || [])),
     ]
-    const message = `Kubernetes: ${owners[0] ?? 'clean up'}${owners.length > 1 ? ` and ${owners.length - 1} more` : ''}`
+    const message = `${MESSAGE_PREFIX}${owners[0] ?? 'clean up'}${owners.length > 1 ? ` and ${owners.length - 1} more` : ''}`
     const written = await this.#client
-      .call(CONFIG.transact, { body: { operations, message } })
-      .catch((error: unknown) =>
-        error instanceof ApiProblem && error.code === 'REVISION_CONFLICT'
-          ? this.#noteTakenName(batch, error)
-          : this.#noteRefusal(batch, error),
-      )
-    if (written === null) return
+      .call(CONFIG.transact, {
+        query: { confirm, expect: EXPECTED_STATUSES },
+        body: { operations, message },
+      })
+      .catch((error: unknown) => {
+        if (error instanceof ApiProblem) return error
+        throw error
+      })
+    if (written instanceof ApiProblem) return this.#handleProblem(batch, held, written)
+    if (written.id !== undefined) {
+      held.awaitRollout(batch, undefined)
+      // Secrets and renewals were written at once.
+      return this.read()
+    }
     const changed = new Set(written.results.map(({ kind, name }) => `${kind}/${name}`))
     for (const { key, wanted, stored } of batch) {
       const revision = changed.has(key) ? written.revision : (stored?.revision ?? 0)
       const { owner = '', group = '' } = wanted ?? stored ?? {}
       this.#revisions.set(
         `${owner} ${group}`,
-        Math.max(revision, this.requiredRevision(owner, group)),
+        Math.max(revision, this.#revisions.get(`${owner} ${group}`) ?? 0),
       )
       if (wanted === null) this.#stored.delete(key)
       else
@@ -224,8 +263,23 @@ export class DefinitionWriter {
     }
   }
 
+  async #handleProblem(
+    batch: readonly Operation[],
+    held: HeldChanges,
+    problem: ApiProblem,
+  ): Promise<void> {
+    const { code, status, document } = problem
+    if (code === 'REVISION_CONFLICT') return this.#noteTakenName(batch, problem)
+    if (code === 'ROLLOUT_RUNNING')
+      return held.awaitRollout(batch, this.#rollouts.get(String(document['rollout'])))
+    if (code === 'CONFIG_TOO_LARGE' || status === 429) return held.awaitRoom(batch, problem)
+    if (code !== 'CONFIRMATION_NEEDED') return this.#noteRefusal(batch, problem)
+    const confirm = held.answer(batch, problem)
+    if (confirm !== null) await this.#commit(batch, held, confirm)
+  }
+
   /** Reading again resolves a conflict only if the definition is the controller's own. */
-  async #noteTakenName(batch: readonly Operation[], conflict: ApiProblem): Promise<null> {
+  async #noteTakenName(batch: readonly Operation[], conflict: ApiProblem): Promise<void> {
     const { wanted } =
       batch.find(({ wanted: each }) =>
         conflict.message.includes(`${each?.kind} "${each?.name}"`),
@@ -238,12 +292,11 @@ export class DefinitionWriter {
     this.#stored.delete(`${kind}/${name}`)
     const message = `${kind} "${name}" exists, but does not belong to the controller: have it deleted, or rename this object`
     this.#refused.set(text, issueText({ message }))
-    return null
   }
 
-  #noteRefusal(batch: readonly Operation[], error: unknown): null {
+  #noteRefusal(batch: readonly Operation[], error: ApiProblem): void {
     const known = this.#refused.size
-    for (const { path, message } of error instanceof ApiProblem ? error.issues : []) {
+    for (const { path, message } of error.issues) {
       const [, at, rest = path] = /^operations\.(\d+)\.?(.*)$/.exec(path) ?? []
       // The nodes may blame a definition that the batch does not contain. Then the message names the cause.
       const cause =
@@ -252,10 +305,9 @@ export class DefinitionWriter {
       const { wanted, key = '' } = cause ?? {}
       if (wanted) this.#refused.set(wanted.text, issueText({ path: rest, message }))
       // A definition that users wrote refers to it. It stays until the next `read`.
-      else if (this.#stored.delete(key)) return null
+      else if (this.#stored.delete(key)) return
     }
     if (this.#refused.size === known) throw error
-    return null
   }
 }
 

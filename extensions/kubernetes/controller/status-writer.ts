@@ -181,14 +181,25 @@ export class StatusWriter {
   }
 
   /** An Event has a name that follows from its contents, so a restart repeats none. */
-  async #writeEvents({ events, statuses }: Output, signal: AbortSignal): Promise<void> {
+  async #writeEvents({ events, statuses, planes }: Output, signal: AbortSignal): Promise<void> {
     const { client, logger } = this.#options
     const refused = [...this.#options.definitions.faults].flatMap(([id, message]) => {
       const source = statuses.get(id)
       return source === undefined ? [] : { ...source, reason: 'Refused', message }
     })
+    // A deleted object cannot have an Event.
+    const classes = [...statuses.values(), ...planes.map(({ source }) => source)].filter(
+      ({ kind }) => kind.endsWith('Class'),
+    )
+    const held = this.#options.definitions.held.reports.flatMap(({ owners, reason, message }) =>
+      [...classes, ...[...owners].flatMap((id) => statuses.get(id) ?? [])].map((source) => ({
+        ...source,
+        reason,
+        message,
+      })),
+    )
     const current = new Set<string>()
-    for (const { kind, object, reason, message } of [...events, ...refused]) {
+    for (const { kind, object, reason, message } of [...events, ...refused, ...held]) {
       const { name, namespace = 'default', uid, generation } = object.metadata
       const eventName = `${name.slice(0, 200).replace(/[.-]+$/, '')}.${hash('sha256', JSON.stringify([uid, generation, reason, message])).slice(0, 16)}`
       const time = new Date().toISOString()

@@ -23,6 +23,7 @@ import { type Call, type IncomingCall, rawCall, forwarded } from './calls.ts'
 import { noteWritten } from './audit.ts'
 import { parseBody } from './bodies/body-syntax.ts'
 import { parseContractBody } from './input.ts'
+import { isUndo } from '../admission/exemptions.ts'
 import { resolveContents } from '../admission/phases.ts'
 import { readBody } from './bodies/body.ts'
 import type { GroupFeeds } from './watch/group-feeds.ts'
@@ -42,8 +43,6 @@ const AUDITED_BYTES_MAX = 64 * 1024
 export type WriteIntent<Body = Readonly<Record<string, unknown>>> = {
   readonly action: WriteRequest['action']
   readonly rollout?: WriteRequest['rollout']
-  /** The rollout rule neither stages nor delays it. */
-  readonly isUrgent?: true
   readonly managed?: WriteRequest['managed']
   readonly message?: string | null | undefined
   readonly ifConfigRevision?: number | null | undefined
@@ -263,7 +262,7 @@ async function submitIntent(
 
 /** The fields of a request that concern rollouts. Throws FORBIDDEN. */
 function choosePace(
-  { rollout, isUrgent, isAllowed }: WriteIntent,
+  { action, rollout, isAllowed }: WriteIntent,
   { rollout: skipped, expect = [] }: ArrivedWrite['options'],
   { role }: Caller,
 ): Pick<WriteRequest, 'rollout' | 'pace' | 'expect'> {
@@ -274,7 +273,7 @@ function choosePace(
     )
   if (rollout)
     return { rollout: { ...rollout, expect: [...new Set([...rollout.expect, ...expect])] } }
-  return isAllowed ? {} : { pace: isUrgent || skipped ? 'urgent' : 'rule', expect }
+  return isAllowed ? {} : { pace: isUndo(action) || skipped ? 'urgent' : 'rule', expect }
 }
 
 /** Checks the kinds of a write, which are known only after parsing. Throws FORBIDDEN. */

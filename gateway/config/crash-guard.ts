@@ -130,12 +130,15 @@ export class CrashGuard {
     return true
   }
 
-  /** Forgets old changes. Returns whether to call `review`. */
+  /** Forgets old changes, and reopens APIs, which are then suspects like a new change. Returns whether to call `review`. */
   expire(nowMs: number): boolean {
     // The clock may have been set back.
     const isOld = (each: Suspect) => Math.abs(nowMs - (each.closedAtMs ?? each.atMs)) > SUSPECT_MS
     const { suspects } = this.history
-    this.history.suspects = suspects.filter((each) => !isOld(each))
+    this.history.suspects = suspects.flatMap((each) => {
+      if (!isOld(each)) return each
+      return each.closedAtMs === null ? [] : { ...each, atMs: nowMs, closedAtMs: null }
+    })
     return suspects.some((each) => isOld(each) && each.closedAtMs !== null)
   }
 

@@ -1,3 +1,5 @@
+import { listSome } from '../text/phrases.ts'
+
 const NAMED_MAX = 5
 
 /** A reason why a write looks like an accident. */
@@ -31,6 +33,5 @@ export function confirmedMessage(message: string | null, { risks, confirm }: Ris
 
 /** Lists the first few names, and counts the others. */
 export function abbreviateNames(names: readonly string[]): string {
-  const more = names.length - NAMED_MAX
-  return names.slice(0, NAMED_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '')
+  return listSome(names, NAMED_MAX)
 }

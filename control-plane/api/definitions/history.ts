@@ -38,7 +38,6 @@ const handleRollback: WriteHandler<typeof CONFIG.rollBack> = async (
   // Computed before the write: afterwards, no error may hide that the write succeeded.
   const expected = hasAccess && !dryRun ? null : await expectedBy(api, then)
   return {
-    isUrgent: true,
     action: { type: 'rollback', revision, kept, ...(hasAccess ? { access: true } : {}) },
     message,
     ifConfigRevision,

@@ -55,7 +55,6 @@ export const handleRevert: WriteHandler<typeof CONFIG.revert> = async ({ api, re
   return {
     action: { type: 'operations', operations: steps.map(({ step }) => step), isRevert: true },
     message: body.message,
-    isUrgent: true,
     reword: (error) =>
       reworded(
         error,

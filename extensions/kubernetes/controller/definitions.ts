@@ -3,6 +3,7 @@ import { listAll } from '#cli/definitions.ts'
 import { CONFIG } from '#shared/api/config.ts'
 import { definitionContracts } from '#shared/api/definitions.ts'
 import { PROBLEMS } from '#shared/api/problems.ts'
+import { readRisks } from '#shared/api/risks.ts'
 import { ROLLOUTS } from '#shared/api/rollouts.ts'
 import { ApiProblem } from '#cli/command/failures.ts'
 import { listDocumentPaths } from '#shared/definitions/embedded/documents.ts'
@@ -273,8 +274,9 @@ export class DefinitionWriter {
     if (code === 'ROLLOUT_RUNNING')
       return held.awaitRollout(batch, this.#rollouts.get(String(document['rollout'])))
     if (code === 'CONFIG_TOO_LARGE' || status === 429) return held.awaitRoom(batch, problem)
-    if (code !== 'CONFIRMATION_NEEDED') return this.#noteRefusal(batch, problem)
-    const confirm = held.answer(batch, problem)
+    const report = readRisks(document)
+    if (report === null) return this.#noteRefusal(batch, problem)
+    const confirm = held.answer(batch, report)
     if (confirm !== null) await this.#commit(batch, held, confirm)
   }
 

@@ -1,6 +1,6 @@
 // The nodes may question a write, limit it, or make it wait for a rollout. Such a change must not hold back those of other objects.
 import type { ApiProblem } from '#cli/command/failures.ts'
-import type { Risk } from '#shared/api/common.ts'
+import type { RiskReport } from '#shared/api/risks.ts'
 import { hasGroup } from '#shared/base/groups.ts'
 import type { TranslatedDefinition } from '../translate/output.ts'
 
@@ -60,8 +60,7 @@ export class HeldChanges {
   }
 
   /** Handles CONFIRMATION_NEEDED. Returns the digest with which to repeat the batch, or null after it has set a part of it aside. */
-  answer(batch: readonly Operation[], { document }: ApiProblem): string | null {
-    const { risks, confirm } = document as { risks: readonly Risk[]; confirm: string } // As the contract says.
+  answer(batch: readonly Operation[], { risks, confirm }: RiskReport): string | null {
     const doubted = new Set(
       risks.flatMap(({ code, definitions }) =>
         definitions.filter((key) => code !== 'MASS_DELETION' || !this.#seenDeletions.has(key)),

@@ -56,14 +56,17 @@ describe.each([true, false])('with revisions in definitions: %s', (hasRevisions)
   test('a new version or ten minutes reopen an API, and an old change is not suspected', () => {
     const { crash, wait, write } = start()
     write('a')
-    expect([crash(3), write('a'), crash(3), wait(9), wait(2), crash(3)]).toEqual([
-      ['a'],
-      [],
-      ['a'],
-      ['a'],
-      [],
-      [],
-    ])
+    expect([
+      crash(3),
+      write('a'),
+      crash(3),
+      wait(9),
+      wait(2),
+      crash(3),
+      wait(11),
+      wait(11),
+      crash(3),
+    ]).toEqual([['a'], [], ['a'], ['a'], [], ['a'], [], [], []])
   })
 
   test('a second wrong change does not reopen the first', () => {

@@ -10,7 +10,7 @@ import {
   type FileHandle,
 } from 'node:fs/promises'
 import { join } from 'node:path'
-import { syncDirectory } from '#shared/process/files.ts'
+import { replaceFile, syncDirectory } from '#shared/process/files.ts'
 import { describeError } from '#shared/base/errors.ts'
 import { Alarms } from '#shared/base/alarms.ts'
 import type { Logger } from '#shared/base/logger.ts'
@@ -100,6 +100,7 @@ export class LastGoodFile {
   #savedKeyId: SavedConfig['keyId']
   /** Another process owns the files. */
   #isSuspended = false
+  #baseSha256 = ''
   #baseBytes = 0
   #changesBytes = 0
   #timer: NodeJS.Timeout | null = null
@@ -239,6 +240,8 @@ export class LastGoodFile {
     const text = changes.map(encodeChange).join('')
     await appendFile(this.#path('last-good.changes'), text, { flush: true })
     this.#changesBytes += Buffer.byteLength(text)
+    const header = changesHeader(this.#baseSha256, this.#changesBytes)
+    await writeFile(this.#path('last-good.changes'), header, { flag: 'r+', flush: true })
   }
 
   async #rewrite(config: SavedConfig): Promise<void> {
@@ -287,8 +290,8 @@ export class LastGoodFile {
     // After a crash in between, the old changes do not match the checksum, and are ignored.
     await rename(temporary, this.#path('last-good.json'))
     await syncDirectory(this.#directory)
-    await writeFile(this.#path('last-good.changes'), changesHeader(sha256), { flush: true })
-    await syncDirectory(this.#directory)
+    await replaceFile(this.#path('last-good.changes'), changesHeader(sha256, 0))
+    this.#baseSha256 = sha256
     this.#changesBytes = 0
   }
 
@@ -309,7 +312,8 @@ export class LastGoodFile {
     })
     const { end, bytes } = beside
     const damage = `last-good.changes is damaged after revision ${last.revision}`
-    if (end === 'damaged') {
+    // A small file never has changes.
+    if (end === 'damaged' && decoded.bytes > LAST_GOOD_SMALL_BYTES) {
       this.#note(`${damage}, so the stored config was refused`)
       for (const id of consumerStore.allStanding())
         consumerStore.amend(consumerStore.nameOf(id), null)
@@ -319,6 +323,7 @@ export class LastGoodFile {
     if (end === 'whole' && header.version === VERSION) {
       this.#mustRewrite = bytes === null
       this.#savedKeyId = header.keyId
+      this.#baseSha256 = header.sha256
       this.#baseBytes = decoded.bytes
       this.#changesBytes = bytes ?? 0
     }

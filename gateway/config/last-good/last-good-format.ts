@@ -71,9 +71,12 @@ export function splitLines(part: Uint8Array): string[] {
   return lines.map(detachText)
 }
 
-/** The first line of a changes file. Names the file that the changes belong to. */
-export function changesHeader(base: string): string {
-  return withSum(JSON.stringify({ base }))
+/**
+ * The first line of a changes file: the checksum of the file that the changes belong to, and the bytes of those that were saved
+ * completely. Its length is fixed, so that it can be updated in place.
+ */
+export function changesHeader(base: string, bytes: number): string {
+  return withSum(`{"base":"${base}","bytes":${String(bytes).padEnd(16)}}`)
 }
 
 /** Encodes a change as a line with its own checksum. */

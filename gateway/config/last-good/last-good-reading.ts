@@ -2,12 +2,12 @@ import { createReadStream } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { createHash } from 'node:crypto'
 import { ifExists } from '#shared/process/files.ts'
+import { asObject, tryParseJson } from '#shared/text/json.ts'
 import type { ConsumerStore } from '../../callers/consumers/consumer-store.ts'
 import { LineSplitter } from '#shared/protocols/line-splitter.ts'
 import { isConsumerText } from '../../callers/consumers/consumer-hash.ts'
 import {
   blankHeader,
-  changesHeader,
   decodeChange,
   readHeader,
   unsummed,
@@ -80,7 +80,7 @@ export async function readFileHeader(path: string): Promise<LastGoodHeader | nul
   return readHeader(start.slice(0, start.indexOf('\n')))
 }
 
-/** Result of reading a changes file. `torn`: a crash has interrupted the last write. `bytes`: null if no file belongs to the base. */
+/** Result of reading a changes file. `torn`: a crash has interrupted the last write. `bytes` of the changes: null if no file belongs to the base. */
 export type ReadChanges = {
   readonly end: 'whole' | 'torn' | 'damaged'
   readonly bytes: number | null
@@ -96,29 +96,30 @@ export async function readChanges(
   onChange: (change: LastGoodChange) => void,
 ): Promise<ReadChanges> {
   const file = await ifExists(open(path, 'r'))
-  if (file === null) return { end: 'whole', bytes: null }
-  const header = changesHeader(base).slice(0, -1)
+  if (file === null) return { end: 'damaged', bytes: null }
   const lines = new LineSplitter(CHANGE_BYTES_MAX)
-  let [count, bytes] = [0, 0]
-  let isOfOtherBase = false
-  const take = (bytes: Buffer): boolean => {
-    const line = bytes.toString()
-    count += 1
-    if (count === 1) {
-      isOfOtherBase = line !== header && unsummed(line) !== null
-      return line === header
+  let header: Readonly<Record<string, unknown>> | undefined
+  let bytes = 0
+  const take = (line: Buffer): boolean => {
+    if (header === undefined) {
+      header = asObject(tryParseJson(unsummed(line.toString()) ?? ''))
+      return header['base'] === base
     }
-    const change = decodeChange(line)
-    if (change !== null) onChange(change)
-    return change !== null
+    const change = decodeChange(line.toString())
+    if (change === null) return false
+    onChange(change)
+    bytes += line.length + 1
+    return true
   }
   try {
+    let isWhole = true
     for await (const piece of file.createReadStream({ autoClose: false })) {
-      bytes += (piece as Buffer).length
-      if (lines.push(piece as Buffer, take)) continue
-      return isOfOtherBase ? { end: 'whole', bytes: null } : { end: 'damaged', bytes }
+      isWhole = lines.push(piece as Buffer, take)
+      if (!isWhole) break
     }
-    return { end: lines.waiting === 0 ? 'whole' : 'torn', bytes: count === 0 ? null : bytes }
+    if ((header?.['base'] ?? base) !== base) return { end: 'whole', bytes: null }
+    if (bytes < Number(header?.['bytes'] ?? Infinity)) return { end: 'damaged', bytes }
+    return { end: isWhole && lines.waiting === 0 ? 'whole' : 'torn', bytes }
   } finally {
     await file.close()
   }

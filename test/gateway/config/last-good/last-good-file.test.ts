@@ -1,5 +1,5 @@
 // @module-tag slow
-import { readdir, readFile, stat, truncate, writeFile } from 'node:fs/promises'
+import { readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import {
@@ -186,9 +186,16 @@ test('a large config is not rewritten for each change; changes go to a second fi
 
   expect(await file.readPosition()).toEqual({ clusterId: null, revision: 11 })
 
-  // A crash during the next change: earlier changes still count.
+  // The next process continues the file.
   const changes = join(directory, 'last-good.changes')
   const whole = await readFile(changes)
+  const restarted = new LastGoodFile(directory, SILENT, () => current)
+  await restarted.load(new ConsumerStore())
+  restarted.changed({ ...change, revision: 12 })
+  await restarted.flush()
+  expect(await load()).toMatchObject({ loaded: { revision: 12 }, notices: [] })
+
+  // A crash during the next change: earlier changes still count.
   for (let cut = 1; cut < 40; cut += 7) {
     await writeFile(changes, Buffer.concat([whole, whole.subarray(-100, -cut)]))
     const torn = await load()
@@ -200,6 +207,13 @@ test('a large config is not rewritten for each change; changes go to a second fi
   damaged[damaged.length - 30] = damaged[damaged.length - 30]! ^ 4
   await writeFile(changes, damaged)
   expect((await load()).loaded).toBeNull()
+  // So may a saved change that is lost.
+  for (const length of [whole.length - 1, whole.indexOf('\n') + 1, 20, 0]) {
+    await writeFile(changes, whole.subarray(0, length))
+    expect((await load()).loaded?.revision).toBeUndefined()
+  }
+  await rm(changes)
+  expect((await load()).loaded?.revision).toBeUndefined()
 })
 
 test('many changes in a row need few writes', async () => {

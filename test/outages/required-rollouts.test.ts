@@ -1,11 +1,13 @@
 // Goal: with `rollout` in Defaults, a wrong write stops at its first step, and a harmless one passes. Method: real nodes and gateways
 // in this process.
 // @module-tag outages
+import '../kit/test-plugins.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { sumTraffic } from '#shared/protocols/rollout-protocol.ts'
 import { startTarget } from '../gateway/support/target.ts'
 import { until } from '../kit/until.ts'
+import { sending } from '../nodes/group-cluster.ts'
 import { answers, load, rule, start } from '../nodes/rollout-cluster.ts'
 import { addToken } from '../nodes/tokens.ts'
 
@@ -70,6 +72,47 @@ test('both sides begin to fail with a rollout: it is not promoted', async () => 
     async () => Date.now() > endMs && /got 401/.test((await statusOf(id)).reason),
   )
   expect((await statusOf(id)).state).not.toBe('promoted')
+})
+
+test('a wrong Secret is confirmed with a change of its API: the rollout is not promoted', async () => {
+  const { api, put, gateway, run, statusOf } = await start()
+  const target = await startTarget(({ headers }, response) =>
+    response.writeHead(headers['x-key'] === 'right' ? 200 : 401).end(),
+  )
+  onTestFinished(() => target.close())
+  const config = (value: string) => [
+    { kind: 'Secret', name: 'key', spec: { value, hosts: [target.url] } },
+    api(value, { upstream: target.url, ...sending('key') }),
+  ]
+  await put(...config('right'), rule({ bake: '1s', ifUnknown: 'proceed' }))
+  const fleet = [await gateway('a'), await gateway('b')]
+  for (let count = 0; count < 50; count++) await answers(fleet)
+  load(fleet)
+  const apply = async (more = '') =>
+    JSON.parse((await run(`apply -f - --detach -o json${more}`, config('wrong'))).out)
+  const { risks, confirm } = await apply()
+  expect(risks).toMatchObject([{ code: 'NOT_STAGED' }])
+  const { id } = await apply(` --confirm ${confirm}`)
+  // Well past the end of the step.
+  const endMs = Date.now() + 3_000
+  await until(
+    'the verdict',
+    async () => Date.now() > endMs && /got 401|no worse/.test((await statusOf(id)).reason),
+  )
+  expect((await statusOf(id)).state).not.toBe('promoted')
+})
+
+test('an intended refusal halts: it passes with --expect and a confirmation', async () => {
+  const { api, put, gateway, run } = await start()
+  await put(api('old'), rule({ bake: '1s' }))
+  const fleet = [await gateway('a'), await gateway('b')]
+  load(fleet)
+  const apply = (more = '') =>
+    run(`apply -f - --wait -o json${more}`, [api('old', { plugins: { 'key-auth': {} } })])
+  expect(await apply()).toMatchObject({ exit: 1 })
+  const { confirm } = JSON.parse((await apply(' --expect 401')).out)
+  expect(await apply(` --expect 401 --confirm ${confirm}`)).toMatchObject({ exit: 0 })
+  expect(await answers(fleet)).toEqual(['401', '401'])
 })
 
 test('a mesh scales down during a rollout: one gateway of twelve is the canary, and is replaced', async () => {

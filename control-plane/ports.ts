@@ -95,6 +95,8 @@ export type WriteRequest = {
   readonly expect?: RolloutOptions['expect'] | undefined
   /** Omitted: the caller may write the definitions of all teams. */
   readonly scope?: WriteScope | undefined
+  /** The team of the caller's token, also for a call that needs no `scope`, such as a purge. */
+  readonly team?: string | undefined
   readonly ifConfigRevision: number | null
   /** Validates the write and returns its result, without changing anything. */
   readonly dryRun: boolean

@@ -15,9 +15,13 @@ export function isUndo(action: WriteRequest['action']): boolean {
   return action.type === 'rollback' || (action.type === 'operations' && action.isRevert === true)
 }
 
-/** Whether a write is a node's own, an undo, or the start or the end of a rollout. The changes of a rollout are checked before its start. */
-export function isExempt({ request: { origin, action }, changes }: ProposedWrite): boolean {
-  if (origin === undefined || action.type === 'end-rollout' || isUndo(action)) return true
+/**
+ * Whether a write is a node's own, an undo by a token without a team, or the start or the end of a rollout. The changes of a rollout are
+ * checked before its start.
+ */
+export function isExempt({ request: { origin, action, scope }, changes }: ProposedWrite): boolean {
+  if (origin === undefined || action.type === 'end-rollout') return true
+  if (isUndo(action)) return scope === undefined
   return changes.some(({ kind, before }) => kind === 'Rollout' && before === null)
 }
 

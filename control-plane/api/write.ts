@@ -227,7 +227,7 @@ async function submitIntent(
   const origin = { caller: callerName(caller), role: caller.role, address: caller.address }
   const { team, kinds } = caller
   const scope = team === undefined || isAllowed ? undefined : { team, kinds }
-  const how = { ifConfigRevision, dryRun, confirm, isForwarded, scope }
+  const how = { ifConfigRevision, dryRun, confirm, isForwarded, scope, team }
   const request = {
     key,
     author,

@@ -9,6 +9,7 @@ import { apiAt, certificate, manyApis, replying } from '../nodes/accidents.ts'
 import { ada } from '../nodes/group-cluster.ts'
 import { start } from '../nodes/rollout-cluster.ts'
 import { startTeams } from '../nodes/team-cluster.ts'
+import { SEAL_KEYS } from '../nodes/watched-node.ts'
 
 const asked = (code: string) => ({ exit: 4, said: expect.stringContaining(code) })
 const megabyte = (name: string, version: number) =>
@@ -106,9 +107,45 @@ test('a team rewrites a large API until the history of all would be gone', async
     stdin: JSON.stringify(a.api('small')),
   })
   expect(said).toMatch(/TOO_MANY_WRITES.*Retry in \d+ s/)
+  expect((await a.call('POST /v1/cache/purge', { api: 'large' })).status).toBe(429)
   await a.put(ada({ enabled: false }))
   await a.put(plan)
   await a.put(a.api('large'))
   await b.put(b.api('blog'))
+  expect((await admin.call('POST /v1/revert', { revision })).status).toBe(200)
+})
+
+test('a team reverts its own reverts in a loop', async () => {
+  const { a, admin } = await startTeams()
+  await a.put(megabyte('large', 0))
+  let reply = await a.write(megabyte('large', 1))
+  let revision = 0
+  for (let round = 0; round < 12 && reply.status === 200; round++) {
+    revision = reply.body.revision
+    reply = await a.call('POST /v1/revert', { revision })
+  }
+  expect(reply.body.code).toBe('TOO_MANY_WRITES')
+  expect((await admin.call('POST /v1/revert', { revision })).status).toBe(200)
+})
+
+test('a team rewrites a large API in rollouts, which the history stores twice', async () => {
+  const { a } = await startTeams()
+  let reply = await a.stage(megabyte('large', 0))
+  for (let at = 1; at < 20 && reply.status < 300; at++) {
+    await a.call(`POST /v1/rollouts/${reply.body.id}/promote`)
+    reply = await a.stage(megabyte('large', at))
+  }
+  expect(reply.body.code).toBe('TOO_MANY_WRITES')
+})
+
+test('a team deletes an API, uses the room, and reverts the deletion', async () => {
+  const { cluster, a, admin } = await startTeams()
+  await cluster.node(0).stop()
+  await cluster.node(0).start({ sealKeys: SEAL_KEYS, auth: 'on', groupBytesMax: 1_500_000 })
+  await cluster.lead(0)
+  await a.put(megabyte('first', 0))
+  const { revision } = (await a.call('DELETE /v1/apis/first')).body
+  await a.put(megabyte('second', 0))
+  expect((await a.call('POST /v1/revert', { revision })).body.code).toBe('CONFIG_TOO_LARGE')
   expect((await admin.call('POST /v1/revert', { revision })).status).toBe(200)
 })

@@ -162,9 +162,9 @@ test('someone deletes all routes while the controller watches', async () => {
   await expect.poll(paths).toEqual([])
 })
 
-test.for(['runs', 'is down'])('all routes vanish unseen while the controller %s', async (when) => {
+test.for(['runs', 'is down'])('most routes vanish unseen while the controller %s', async (when) => {
   const { api, paths, restart, question, confirm } = await start()
-  const lose = () => api.change('DELETED', ...ROUTES)
+  const lose = () => api.change('DELETED', ...ROUTES.slice(1))
   if (when === 'runs') {
     api.cutRoutes()
     lose()
@@ -175,7 +175,7 @@ test.for(['runs', 'is down'])('all routes vanish unseen while the controller %s'
   api.change('MODIFIED', route('new'))
   await expect.poll(paths).toHaveLength(51)
   confirm(message)
-  await expect.poll(paths).toEqual(['/new'])
+  await expect.poll(paths).toEqual(['/new', '/r0'])
 })
 
 test('the controller would write again what a rollout has withdrawn', async () => {

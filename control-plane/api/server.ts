@@ -45,7 +45,7 @@ import { WatchHub } from './watch/watch-hub.ts'
 import { apiCalls } from './call-table.ts'
 import { enrolBearer } from './gateways/reports.ts'
 import { RolloutController } from '../fleet/rollouts/controller.ts'
-import { ELECTION_MS_DEFAULT } from '../options.ts'
+import { ELECTION_MS_DEFAULT, resolveSizeLimits } from '../options.ts'
 import { Safeguards } from '../admission/safeguards.ts'
 
 const API_HEAD_BYTES_MAX = 32 * 1024
@@ -296,7 +296,8 @@ function createFleet(
     hashAt,
     onGroups: (all) => hub.keepFeeds(all),
   })
-  const safeguards = new Safeguards({ sealKeys: [], ...options, gateways, groups })
+  const sizes = resolveSizeLimits(options.node)
+  const safeguards = new Safeguards({ sealKeys: [], ...options, gateways, groups, sizes })
   for (const rule of safeguards.rules) services.provide('admissionRule', rule)
   return {
     gateways,

@@ -1,4 +1,4 @@
-import { z } from 'zod'
+// No schemas here, so that gateways can load this file.
 import { VERSION } from './version.ts'
 
 /**
@@ -25,14 +25,6 @@ export type Release = {
   /** The operator's plugins. Omitted: none. */
   readonly plugins?: readonly string[] | undefined
 }
-
-/** Parses a release from another node or the disk. */
-export const releaseSchema = z.object({
-  version: z.string().min(1).max(64),
-  featureLevel: z.int().min(1),
-  kinds: z.array(z.string().max(64)).readonly().optional(),
-  plugins: z.array(z.string().max(64)).readonly().optional(),
-})
 
 /** The release of this program. */
 export const OWN_RELEASE: Release = {

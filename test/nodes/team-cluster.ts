@@ -33,7 +33,7 @@ export async function startTeams() {
           }),
         ),
       /** Like `write`, and expects success. */
-      async put(...all: readonly Input[]) {
+      put: async (...all: readonly Input[]) => {
         const { status, body } = await write(...all)
         expect([status, body.issues]).toEqual([200, undefined])
         return body

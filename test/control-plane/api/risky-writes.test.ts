@@ -123,7 +123,7 @@ test('a revocation that was rolled back is repeated without a question', async (
   for (let round = 0; round < 2; round++) {
     await put(ada({ enabled: false }))
     revisionOf(await send('POST /v1/rollback', { revision, access: true }))
-    revisionOf(await send('DELETE /v1/consumers/ada'))
+    expect(outcome(await send('DELETE /v1/consumers/ada'))).toBe('ok')
     revisionOf(await send('POST /v1/rollback', { revision, access: true }))
   }
 })

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { CONFIG } from '#shared/api/config.ts'
-import { confirmedMessage, readRisks } from '#shared/base/risks.ts'
+import { confirmedMessage, readRisks } from '#shared/definitions/risks.ts'
 import { runToEnd } from '#shared/base/steps.ts'
 import { definitionKey } from '#shared/definitions/changes.ts'
 import type { Comparable } from '#shared/definitions/comparable.ts'

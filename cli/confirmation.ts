@@ -1,4 +1,4 @@
-import { readRisks, type RiskReport } from '#shared/base/risks.ts'
+import { readRisks, type RiskReport } from '#shared/definitions/risks.ts'
 import type { Terminal } from '#shared/registry/command.ts'
 import { ApiProblem } from './command/failures.ts'
 import { printable, printJson } from './command/output.ts'

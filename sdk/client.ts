@@ -19,4 +19,4 @@ export type { WatchEventOf, WatchOptions } from '#cli/client/watch-events.ts'
 
 // Errors
 export { ApiProblem, type ProblemCode } from '#cli/client/problem.ts'
-export { readRisks, type Risk, type RiskReport } from '#shared/base/risks.ts'
+export { readRisks, type Risk, type RiskReport } from '#shared/definitions/risks.ts'

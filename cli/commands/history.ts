@@ -10,7 +10,7 @@ import { printJson, OUTPUT_OPTION, printable } from '../command/output.ts'
 import { regainedText } from '../render/regained.ts'
 import { renderTable } from '../render/table.ts'
 import { reportPropagation, writeOnce, WRITE_OPTIONS } from '../propagation.ts'
-import { abbreviateNames } from '#shared/base/risks.ts'
+import { abbreviateNames } from '#shared/definitions/risks.ts'
 
 /** `raftway history`. */
 export const HISTORY_COMMANDS = [

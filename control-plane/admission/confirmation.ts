@@ -1,5 +1,5 @@
 import { createHmac, hash } from 'node:crypto'
-import { confirmedMessage, type Risk } from '#shared/base/risks.ts'
+import { confirmedMessage, type Risk } from '#shared/definitions/risks.ts'
 import { RaftwayError } from '#shared/base/errors.ts'
 import { mapInSteps } from '#shared/base/steps.ts'
 import { isSelfService } from '#shared/definitions/changes.ts'

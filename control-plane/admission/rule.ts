@@ -6,7 +6,7 @@ import type { Caller } from '../access/caller.ts'
 import type { Operation, StoredChange, WriteCommand, WriteRequest } from '../ports.ts'
 import type { Overlay } from './overlay.ts'
 import type { ProposedConfig } from './proposed-config.ts'
-import type { Risk } from '#shared/base/risks.ts'
+import type { Risk } from '#shared/definitions/risks.ts'
 
 /**
  * A rule on writes. It has a member for each phase in which it takes part, and the phases run in the order of these members. Rules run

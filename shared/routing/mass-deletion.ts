@@ -1,4 +1,4 @@
-import { abbreviateNames, type Risk } from '../base/risks.ts'
+import { abbreviateNames, type Risk } from '../definitions/risks.ts'
 import { ALL_GROUPS, groupsText } from '../base/groups.ts'
 import { filterInSteps, mapInSteps } from '../base/steps.ts'
 import { definitionKey } from '../definitions/changes.ts'

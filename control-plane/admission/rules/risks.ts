@@ -1,4 +1,4 @@
-import { abbreviateNames, type Risk } from '#shared/base/risks.ts'
+import { abbreviateNames, type Risk } from '#shared/definitions/risks.ts'
 import { LEAST_LEVEL } from '#shared/base/features.ts'
 import { ALL_GROUPS, DEFAULT_GROUP, hasGroup } from '#shared/base/groups.ts'
 import { mapInSteps } from '#shared/base/steps.ts'

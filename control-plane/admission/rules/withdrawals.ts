@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { abbreviateNames, type Risk } from '#shared/base/risks.ts'
+import { abbreviateNames, type Risk } from '#shared/definitions/risks.ts'
 import { BoundedMap } from '#shared/base/bounded-map.ts'
 import { definitionKey } from '#shared/definitions/changes.ts'
 import { isLeftAlone, type DefinitionInput } from '#shared/definitions/kinds.ts'

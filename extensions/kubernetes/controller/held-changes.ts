@@ -1,6 +1,6 @@
 // The nodes may question a write, limit it, or make it wait for a rollout. Such a change must not hold back those of other objects.
 import type { ApiProblem } from '#cli/command/failures.ts'
-import type { RiskReport } from '#shared/api/risks.ts'
+import type { RiskReport } from '#shared/definitions/risks.ts'
 import { hasGroup } from '#shared/base/groups.ts'
 import type { TranslatedDefinition } from '../translate/output.ts'
 

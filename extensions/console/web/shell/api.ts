@@ -1,5 +1,5 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
-import { readRisks, type RiskReport } from '#shared/base/risks.ts'
+import { readRisks, type RiskReport } from '#shared/definitions/risks.ts'
 import type { Issue } from '#shared/base/errors.ts'
 import { onChange } from './live.ts'
 import { sessionHeaders } from './session-key.ts'

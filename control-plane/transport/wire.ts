@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { ERROR_CODES, RaftwayError, type ErrorCode } from '#shared/base/errors.ts'
-import { releaseSchema } from '#shared/base/features.ts'
+import { releaseSchema } from '#shared/schemas/release.ts'
 import { FRAME_BYTES_MAX, encodeFrame } from '../base/framing.ts'
 import { SEAL_KEYS_MAX } from '#shared/base/bounds.ts'
 import type { PeerIdentity, PeerNote } from '../ports.ts'

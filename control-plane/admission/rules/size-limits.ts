@@ -1,4 +1,3 @@
-import { totalmem } from 'node:os'
 import { RaftwayError } from '#shared/base/errors.ts'
 import { ALL_GROUPS, groupsText } from '#shared/base/groups.ts'
 import { definitionKey } from '#shared/definitions/changes.ts'
@@ -13,18 +12,16 @@ import { toIndexChange } from '../rollouts.ts'
 type Change = Pick<StoredChange, 'kind' | 'name' | 'after'>
 
 /** `--config-size-max` and `--group-size-max`, as `sizeOf` counts. */
-export type SizeOptions = { readonly configBytesMax: number | null; readonly groupBytesMax: number }
+export type SizeOptions = { readonly configBytesMax: number; readonly groupBytesMax: number }
 
 /** Refuses writes that make the config, or that of a gateway group, too large. */
 export class SizeLimits {
-  readonly #options: Readonly<Record<keyof SizeOptions, number>>
+  readonly #options: SizeOptions
   /** Null while all definitions together would fit into one group. */
   #groups: GroupSizes | null = null
 
-  constructor({ configBytesMax, groupBytesMax }: SizeOptions) {
-    // Without a limit of the cgroup, `constrainedMemory` is 0 or huge.
-    const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity)
-    this.#options = { groupBytesMax, configBytesMax: configBytesMax ?? Math.floor(memoryBytes / 8) }
+  constructor(options: SizeOptions) {
+    this.#options = options
   }
 
   /** Throws CONFIG_TOO_LARGE. */

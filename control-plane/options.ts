@@ -1,3 +1,4 @@
+import { totalmem } from 'node:os'
 import { registered } from '#shared/registry/registry.ts'
 import { DENY_TARGETS_OPTION } from '#shared/addresses/denied-targets.ts'
 import { isLoopbackHost } from '#shared/addresses/loopback-host.ts'
@@ -376,6 +377,13 @@ export function resolveApiAccess(options: CheckedServerOptions): {
     hosts: listApiHosts(options),
     hasOpenMetrics: options.openMetrics,
   }
+}
+
+/** The size limits of the config, in bytes. */
+export function resolveSizeLimits({ groupBytesMax, configBytesMax }: CheckedServerOptions) {
+  // Without a limit of the cgroup, `constrainedMemory` is 0 or huge.
+  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity)
+  return { groupBytesMax, configBytesMax: configBytesMax ?? Math.floor(memoryBytes / 8) }
 }
 
 /** Host names of the API. */

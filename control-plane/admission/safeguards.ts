@@ -26,7 +26,7 @@ type SafeguardOptions = Fleet & {
   readonly clock: Clock
   readonly logger: Logger
   readonly sealKeys: SealKeys
-  readonly node: SizeOptions
+  readonly sizes: SizeOptions
 }
 
 /** The rules against accidents. Unlike `RULES`, they also depend on the history, the gateways and the options of the node. */
@@ -39,7 +39,7 @@ export class Safeguards {
 
   constructor(options: SafeguardOptions) {
     const { plane, clock } = options
-    const sizes = new SizeLimits(options.node)
+    const sizes = new SizeLimits(options.sizes)
     this.#options = options
     this.#withdrawals = new Withdrawals(options.sealKeys)
     this.rules = [

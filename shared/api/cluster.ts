@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { releaseSchema } from '../base/features.ts'
+import { releaseSchema } from '../schemas/release.ts'
 import { alarmsSchema } from '../protocols/watch-protocol.ts'
 import { READ_QUERY, revisionSchema, WRITE_OUTCOME, WRITE } from './common.ts'
 import { HOST_CHARS_MAX, NAME_CHARS_MAX } from '../base/bounds.ts'

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { RaftwayError } from '#shared/base/errors.ts'
-import { isSameRelease, releaseSchema } from '#shared/base/features.ts'
+import { isSameRelease } from '#shared/base/features.ts'
+import { releaseSchema } from '#shared/schemas/release.ts'
 import type { NodeAddress, NodeId } from '../../ports.ts'
 import { MEMBERS_MAX } from '../../base/peer-bounds.ts'
 

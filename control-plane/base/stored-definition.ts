@@ -3,7 +3,6 @@ import type { DefinitionChange } from '#shared/definitions/changes.ts'
 import type { Definition, DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
 import { withRevision } from '#shared/definitions/parse.ts'
 import { inputText } from '#shared/definitions/text.ts'
-import { asObject } from '#shared/text/json.ts'
 
 /** What a route counts on top of its JSON. Compiled, it takes far more memory than its text. */
 const ROUTE_BYTES = 256
@@ -104,7 +103,7 @@ export function readChange(change: DefinitionChange<StoredDefinition>): Definiti
   return change.op === 'delete' ? change : { op: 'put', definition: change.definition.value }
 }
 
-type Sized = Pick<StoredDefinition, 'kind' | 'text' | 'value'> | null
+type Sized = Pick<StoredDefinition, 'kind' | 'text'> | null
 
 /** What a definition counts against the size limits: the bytes of its JSON without revisions, and more for each route. */
 export function sizeOf(definition: Sized): number {
@@ -112,11 +111,8 @@ export function sizeOf(definition: Sized): number {
   const { kind, text } = definition
   const bytes = Buffer.byteLength(text) - (text.length - text.lastIndexOf(',"revision":'))
   if (kind !== 'Api' && kind !== 'StagedChange') return bytes
-  const { value } = definition
-  const { routes } = asObject(
-    value.kind === 'StagedChange' ? value.spec.definition['spec'] : value.spec,
-  )
-  return bytes + (Array.isArray(routes) ? ROUTE_BYTES * routes.length : 0)
+  // Each route has one path. Counting those needs no parsing, and the few others, such as that of a health check, do not matter.
+  return bytes + ROUTE_BYTES * (text.match(/"path":"/g)?.length ?? 0)
 }
 
 /** The bytes that a change adds, as `sizeOf` counts. Negative if it removes some. */

@@ -58,10 +58,7 @@ export class DefinitionMap {
 
   /** Prepares a change for `apply`, because a write may change thousands of Consumers. */
   prepare(change: StoredChange): PreparedConsumer | null {
-    if (change.kind === 'Consumer') return this.#consumers.prepare(change)
-    // This parses an API, which `apply` has no time for.
-    sizeOf(change.after)
-    return null
+    return change.kind === 'Consumer' ? this.#consumers.prepare(change) : null
   }
 
   /** Applies a change. */

@@ -65,6 +65,7 @@ export function createConfig(files: readonly TestFile[]): ViteUserConfig {
         ),
         longProject('browser', 1, CORES),
         longProject('machines', 1, CORES),
+        longProject('outages', 1, CORES),
         longProject('processes', 1, CORES),
         longProject('real', 1, CORES),
         longProject('simulation', 1, CORES),
@@ -74,7 +75,6 @@ export function createConfig(files: readonly TestFile[]): ViteUserConfig {
         longProject('packages', 3, 1),
         // Alone: it writes into dist/ too, and its pods need the whole machine.
         longProject('conformance', 4, 1),
-        longProject('outages', 5, 1),
       ].filter(({ test }) => test.include?.length !== 0),
     },
   }

@@ -57,7 +57,7 @@ test('npm test has a test of every feature, and of every folder of the core', ()
   const patterns = [
     '{plugins,extensions}/*',
     'plugins/{auth,limits}/*',
-    'test/!(skips)',
+    'test/!(skips|outages)',
     'test/{control-plane,gateway,shared}/*',
   ]
   const folders = globSync(patterns, { cwd: ROOT }).filter((folder) =>

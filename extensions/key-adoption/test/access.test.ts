@@ -57,8 +57,8 @@ test('an adoption conflicts only with a guarded write that changes its Consumer'
   const { admin, adopt, revision } = await start()
   const shop = { kind: 'Api', name: 'shop', spec: { ...API, plugins: ADOPTING } }
   await admin('PUT /v1/apis/shop', shop)
-  const ifConfigRevision = revision()
   await adopt()
+  const ifConfigRevision = revision() - 1
   expect(await admin('PUT /v1/config', { definitions: [shop], ifConfigRevision })).toBe(412)
   const operations = [{ op: 'put', ...shop, labels: { a: 'b' } }]
   expect(await admin('POST /v1/transactions', { operations, ifConfigRevision })).toBe(200)

@@ -1,5 +1,6 @@
 // Goal: the calls that the console's lists depend on say what happened, and hide nothing that was asked for.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { confirming } from '#test/kit/put.ts'
 import { createSelfSigned } from '#shared/net/self-signed.ts'
 import { readSealKeys } from '#shared/definitions/secrets/seal.ts'
 import { call, type Reply } from '#test/conformance/api-client.ts'
@@ -53,7 +54,9 @@ test.each([
 ])('a certificate is %s on day %d of %d', async (state, day, days) => {
   const options = { name: 'Test issuer', lifetimeMs: days * DAY_MS }
   const { cert, key } = await createSelfSigned(['shop.example'], Date.now() - day * DAY_MS, options)
-  await ask('PUT /v1/certificates/shop', { spec: { certificate: cert, key } })
+  await confirming('PUT /v1/certificates/shop', (line) =>
+    ask(line, { spec: { certificate: cert, key } }),
+  )
   const { body } = await ask('GET /v1/certificate-status')
   expect(body.items).toMatchObject([
     { name: 'shop', hosts: ['shop.example'], issuer: 'Test issuer', state },

@@ -25,7 +25,8 @@ if (wanted.length === 0 || unknown.length > 0) {
   process.exitCode = 2
 } else {
   // Some benchmarks put 100,000 routes into one group. Their nodes inherit this.
-  process.env['RAFTWAY_GROUP_SIZE_MAX'] ??= '1GiB'
+  // An earlier version would refuse the variable.
+  if (process.env['BENCH_BEFORE'] === undefined) process.env['RAFTWAY_GROUP_SIZE_MAX'] ??= '1GiB'
   for (const name of wanted) {
     const bench = (await import(`./${FILES.get(name)}`)) as { run(): Promise<void> }
     await bench.run()

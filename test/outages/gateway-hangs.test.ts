@@ -11,11 +11,19 @@ test.concurrent('a worker of a canary hangs', async (context) => {
   const gateways = [await addGateway(2), await addGateway(2)]
   await Promise.all(gateways.map((gateway) => gateway.ready()))
   await fleet.connected(2)
-  const spec = { upstream, routes: [{ path: '/' }], plugins: { faulty: {} } }
+  const spec = {
+    upstream,
+    routes: [{ path: '/' }],
+    plugins: { faulty: {}, reply: { status: 204 } },
+  }
   await writeFile(join(fleet.dir, 'a.json'), JSON.stringify({ kind: 'Api', name: 'other', spec }))
   const rollout = raftway(...'apply -f a.json --plugins plugins --rollout 50 --bake 5m'.split(' '))
-  const hang = () => Promise.allSettled(gateways.map(({ traffic }) => ask(`${traffic}/hang`)))
-  await until(async () => (await hang()).some(({ status }) => status === 'rejected'))
+  // On a busy machine, a request may also time out before the change has arrived.
+  const canary = await eventually('a canary', async () => {
+    const statuses = await Promise.all(gateways.map(({ traffic }) => ask(traffic)))
+    return gateways[statuses.indexOf(204)]
+  })
+  await until(async () => (await ask(`${canary.traffic}/hang`).catch(() => null)) === null)
   expect((await rollout).text).toMatch(/halted: gateway gw\d lost a worker/)
   for (const gateway of gateways) await serves(gateway, '/hang', 200)
 })

@@ -9,6 +9,7 @@ import { hasClientDirective } from '../policy/directives.ts'
 import { isFor, mayLookUp, reuse, wantsOnlyStored } from '../policy/reuse.ts'
 import { type LookupRequest, RESULTS } from './lookup-request.ts'
 import { BodyKeeper, type KeptBody } from './body-keeper.ts'
+import { chooseCoalescing, type Coalescing } from './coalescing.ts'
 import { Flight, type FlightOwner } from './flight.ts'
 import { pass } from './pass.ts'
 import { RemoteFollower, RemoteSource } from './remote.ts'
@@ -30,8 +31,10 @@ export class CacheLookup implements FlightOwner {
   readonly #cache: WorkerCache
   readonly #current: CurrentTable
   readonly #responses: Responses
-  /** This worker's fetches in flight, by key. */
-  readonly #flights = new Map<string, Flight>()
+  /** This worker's fetches in flight, by the key of their `Coalescing`. Without one, a flight is its own key. */
+  readonly #flights = new Map<string | Flight, Flight>()
+  /** Those whose response has begun and is being stored, by its key. Any request for which it is valid may join. */
+  readonly #shared = new Map<string, { readonly flight: Flight; readonly head: StoredHead }>()
 
   constructor(cache: WorkerCache, current: CurrentTable) {
     this.#current = current
@@ -99,6 +102,10 @@ export class CacheLookup implements FlightOwner {
     return new BodyKeeper({ files: this.#cache.files, bytesMax, length, onDrain })
   }
 
+  share(flight: Flight, head: StoredHead): void {
+    this.#shared.set(flight.key, { flight, head })
+  }
+
   store({ lookup }: Flight, head: StoredHead, body: KeptBody): void {
     if (!this.#responses.isOutdated(lookup, head)) this.#responses.put(lookup, head, body)
     else if (typeof body === 'number') this.#cache.files?.drop(body)
@@ -112,9 +119,11 @@ export class CacheLookup implements FlightOwner {
   }
 
   close(flight: Flight): void {
-    if (this.#flights.get(flight.key) !== flight) return
-    this.#flights.delete(flight.key)
-    this.#cache.claims.release(flight.key)
+    if (this.#shared.get(flight.key)?.flight === flight) this.#shared.delete(flight.key)
+    const { key } = flight.coalescing
+    if (this.#flights.get(key ?? flight) !== flight) return
+    this.#flights.delete(key ?? flight)
+    if (key !== null) this.#cache.claims.release(key)
   }
 
   /** Finds the stored response for a request. Removes an entry whose file was evicted. */
@@ -176,23 +185,25 @@ export class CacheLookup implements FlightOwner {
   /** Revalidates a stale response in the background. */
   #refresh(lookup: LookupRequest, found: LookupResult): void {
     const owner = this.#flights.has(found.key) ? -1 : this.#cache.claims.claim(found.key)
-    if (owner === this.#cache.worker) this.#fly(lookup, found).start(null)
+    if (owner === this.#cache.worker)
+      this.#fly(lookup, found, { key: found.key, isProven: true }).start(null)
   }
 
-  /** Waits for a response together with all identical requests. False: forward the request. */
+  /** Waits for a response together with the requests that can probably share it. False: forward the request. */
   #wait(lookup: LookupRequest, found: LookupResult): boolean {
     const { claims, worker } = this.#cache
-    const flight = this.#flights.get(found.key)
-    if (flight !== undefined && !this.#isOutdated(flight)) {
-      const waiter = this.#waiter(lookup)
-      waiter.waitFor(flight)
-      flight.join(waiter)
-      return true
-    }
-    const owner = claims.claim(found.key)
+    const shared = this.#shared.get(found.key)
+    const isValid = shared && isFor(shared.head.rules, lookup.request, lookup.route.options)
+    if (isValid && this.#join(lookup, shared.flight)) return true
+    const coalescing = chooseCoalescing(lookup, found)
+    const { key } = coalescing
+    if (key === null) return this.#fetch(lookup, found, coalescing)
+    const flight = this.#flights.get(key)
+    if (flight !== undefined && this.#join(lookup, flight)) return true
+    const owner = claims.claim(key)
     if (owner >= 0 && owner !== worker) {
       const waiter = this.#waiter(lookup)
-      const port = this.#cache.join(owner, found.key)
+      const port = this.#cache.join(owner, key)
       waiter.waitFor(new RemoteSource(port, waiter, () => waiter.again()))
       return true
     }
@@ -200,23 +211,36 @@ export class CacheLookup implements FlightOwner {
     const { number } = this.#responses.find(lookup, this.nowMs())
     this.#responses.release()
     if (number !== found.number && this.#mayTryAgain(lookup)) {
-      if (flight === undefined) claims.release(found.key)
+      if (flight === undefined) claims.release(key)
       return this.serve(lookup)
     }
+    return this.#fetch(lookup, found, coalescing)
+  }
+
+  /** False: the flight is only for earlier requests. */
+  #join(lookup: LookupRequest, flight: Flight): boolean {
+    if (this.#isOutdated(flight)) return false
     const waiter = this.#waiter(lookup)
-    const own = this.#fly(lookup, found)
+    waiter.waitFor(flight)
+    flight.join(waiter)
+    return true
+  }
+
+  #fetch(lookup: LookupRequest, found: LookupResult, coalescing: Coalescing): true {
+    const waiter = this.#waiter(lookup)
+    const own = this.#fly(lookup, found, coalescing)
     waiter.waitFor(own)
     own.start(waiter)
     return true
   }
 
-  #fly(lookup: LookupRequest, { key, head, number }: LookupResult): Flight {
+  #fly(lookup: LookupRequest, { key, head, number }: LookupResult, coalescing: Coalescing): Flight {
     const flight = new Flight(
       lookup,
-      { key, number, stale: head, purge: this.#cache.purges.newest },
+      { key, coalescing, number, stale: head, purge: this.#cache.purges.newest },
       this,
     )
-    this.#flights.set(key, flight)
+    this.#flights.set(coalescing.key ?? flight, flight)
     return flight
   }
 

@@ -12,6 +12,7 @@ import { validationHeaders } from '../policy/validation.ts'
 import type { LookupRequest } from './lookup-request.ts'
 import type { BodyKeeper, KeptBody } from './body-keeper.ts'
 import { CatchUp } from './catch-up.ts'
+import type { Coalescing } from './coalescing.ts'
 import type { FirstFollower, Follower } from './follower.ts'
 import { decideStorage, type StoreDecision } from './store-decision.ts'
 import type { Body } from './stored-body.ts'
@@ -19,6 +20,8 @@ import { forOthers, type Reason, type StoredHead } from './stored-entry.ts'
 
 /** Bytes buffered for the slowest client before the target is paused. */
 const WAITING_BYTES_MAX = 262_144
+/** How long requests wait for the first response of a URL, which may be that of a long poll. As `proxy_cache_lock_timeout` of nginx. */
+const UNPROVEN_WAIT_MS = 5_000
 
 /** The worker's functions that a flight uses. */
 export type FlightOwner = {
@@ -28,6 +31,8 @@ export type FlightOwner = {
   bodyOf(flight: Flight): Body | null
   /** Collects a body until it is stored. */
   keeperOf(flight: Flight, length: number | null, onDrain: () => void): BodyKeeper
+  /** Lets later requests join while the body arrives. */
+  share(flight: Flight, head: StoredHead): void
   /** Makes the response available to later requests. */
   store(flight: Flight, head: StoredHead, body: KeptBody): void
   /** Stops coalescing later requests for the URL. */
@@ -45,8 +50,9 @@ type FollowerPosition = { next: number; isBehind: boolean; late: CatchUp | null 
  */
 export class Flight implements FetchHandler {
   readonly lookup: LookupRequest
-  /** The key by which identical requests find this flight. */
+  /** The key of the response in the store. */
   readonly key: string
+  readonly coalescing: Coalescing
   /** A stored response that may still be valid. */
   readonly stale: StoredHead | null
   /** The number of its entry. */
@@ -64,6 +70,8 @@ export class Flight implements FetchHandler {
   /** The response is stored even if no client is waiting. */
   #isWanted = false
   #shared: { readonly head: StoredHead; readonly length: number | null } | null = null
+  /** Ends the wait for a response that is not proven to be shared. */
+  #timer: NodeJS.Timeout | undefined
   #keeper: BodyKeeper | null = null
   readonly #pieces: Buffer[] = []
   /** The number of the first piece still in memory, and the bytes before it. */
@@ -74,11 +82,12 @@ export class Flight implements FetchHandler {
 
   constructor(
     lookup: LookupRequest,
-    known: Pick<Flight, 'key' | 'stale' | 'number' | 'purge'>,
+    known: Pick<Flight, 'key' | 'coalescing' | 'stale' | 'number' | 'purge'>,
     owner: FlightOwner,
   ) {
     this.lookup = lookup
     this.key = known.key
+    this.coalescing = known.coalescing
     this.stale = known.stale
     this.number = known.number
     this.purge = known.purge
@@ -108,10 +117,24 @@ export class Flight implements FetchHandler {
     }
     const following = { next: 0, isBehind: false, late: null }
     this.#followers.set(follower, following)
-    if (this.#shared === null) return
+    if (this.#shared === null) {
+      const leftMs = this.requestedAtMs + UNPROVEN_WAIT_MS - this.#owner.nowMs()
+      if (!this.coalescing.isProven)
+        this.#timer ??= setTimeout(() => this.#releaseOthers(), Math.max(0, leftMs)).unref()
+      return
+    }
     follower.onHead(forOthers(this.#shared.head), this.#shared.length)
     this.#feed(follower, following)
     follower.onPause()
+  }
+
+  #releaseOthers(): void {
+    this.#timer = undefined
+    for (const follower of this.#followers.keys()) {
+      if (follower === this.#first) continue
+      this.leave(follower, false)
+      follower.onAlone()
+    }
   }
 
   /** The start of the body is now only on disk. */
@@ -180,6 +203,7 @@ export class Flight implements FetchHandler {
   }
 
   onHead(fetched: FetchedHead): void {
+    clearTimeout(this.#timer)
     this.#noteTarget()
     const verdict = decideStorage(this, fetched, this.#owner.nowMs())
     switch (verdict.type) {
@@ -244,9 +268,9 @@ export class Flight implements FetchHandler {
     }
     const first = this.#first
     // If each caller has a credential of its own, those of the others may work.
-    const isOwn = getPluginEffects(this.lookup.context).some(
-      ({ callerOf }) => callerOf !== undefined,
-    )
+    const isOwn =
+      !this.coalescing.isProven ||
+      getPluginEffects(this.lookup.context).some(({ callerOf }) => callerOf !== undefined)
     for (const follower of this.#end()) {
       if (isOwn && follower !== first) follower.onAlone()
       else follower.onReply(reply)
@@ -284,6 +308,7 @@ export class Flight implements FetchHandler {
   ): void {
     this.#phase = 'shared'
     this.#shared = { head, length }
+    this.#owner.share(this, head)
     this.#keeper = this.#owner.keeperOf(this, length, () => this.#resume())
     for (const follower of this.#followers.keys()) {
       if (follower === this.#first) this.#first.onHead(head, length, ownHeaders)
@@ -393,6 +418,7 @@ export class Flight implements FetchHandler {
   /** Returns the followers that were still waiting. */
   #end(): readonly Follower[] {
     const followers = [...this.#followers.keys()]
+    clearTimeout(this.#timer)
     this.#phase = 'over'
     this.#keeper?.discard()
     this.#followers.clear()

@@ -22,6 +22,8 @@ export type LookupResult = {
   readonly number: number
   /** Why responses for the URL currently cannot be stored. Null: no known reason. */
   readonly reason: Reason | null
+  /** The entry under the key, even if it has expired or was purged. */
+  readonly last?: StoredEntry
 }
 
 /** Reasons caused by the request. */
@@ -61,20 +63,32 @@ export class Responses {
     if (known === null) return { key, head: null, number: 0, reason: null }
     const { entry, number } = known
     if (entry.type === 'response') {
-      return { key, number, head: this.#isDead(known, entry, lookup) ? null : entry, reason: null }
+      return {
+        key,
+        number,
+        head: this.#isDead(known, entry, lookup) ? null : entry,
+        reason: null,
+        last: entry,
+      }
     }
     if (entry.type === 'not-stored') {
-      return { key, number, head: null, reason: entry.untilMs > nowMs ? entry.reason : null }
+      return {
+        key,
+        number,
+        head: null,
+        reason: entry.untilMs > nowMs ? entry.reason : null,
+        last: entry,
+      }
     }
     const own = variantKey(lookup, entry, number)
     const variant = this.#read(own, lookup.url)
     if (variant?.entry.type === 'not-stored') {
       const reason = variant.entry.untilMs > nowMs ? variant.entry.reason : null
-      return { key: own, number: variant.number, head: null, reason }
+      return { key: own, number: variant.number, head: null, reason, last: variant.entry }
     }
     if (variant?.entry.type !== 'response') return { key: own, head: null, number: 0, reason: null }
     const head = this.#isDead(variant, variant.entry, lookup) ? null : variant.entry
-    return { key: own, number: variant.number, head, reason: null }
+    return { key: own, number: variant.number, head, reason: null, last: variant.entry }
   }
 
   /** Why responses to similar requests were recently not stored, even though others for the URL may be. Null: no known reason. */

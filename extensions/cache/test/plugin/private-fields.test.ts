@@ -24,6 +24,10 @@ async function askTogether(
   bench: ClockBench,
   respond: (response: ServerResponse) => void,
 ): Promise<readonly Received[]> {
+  // Different callers wait for each other only if the URL is known to be public.
+  bench.answer = (_request, response) =>
+    void response.writeHead(200, { 'Cache-Control': 'public, max-age=0', ETag: '"a"' }).end('all')
+  await bench.get('/a', ALICE)
   const asked: ServerResponse[] = []
   bench.answer = ({ url }, response) => void (url === '/a' ? asked.push(response) : response.end())
   const alice = bench.get('/a', ALICE)

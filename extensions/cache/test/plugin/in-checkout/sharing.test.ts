@@ -64,6 +64,37 @@ describe.each([1, 2])('with %d workers', (workers) => {
     }
   })
 
+  test('a request with credentials waits for no other while nothing is known about the URL', async () => {
+    const bench = await cacheBench({ workers })
+    for (const name of ['cookie', 'authorization', 'x-auth-token']) {
+      const held: ServerResponse[] = []
+      bench.answer = ({ headers }, response) =>
+        void (headers[name] === 'ann'
+          ? held.push(response)
+          : response.writeHead(200, PUBLIC).end('bob'))
+      const ann = bench.get(`/${name}`, { [name]: 'ann' })
+      await until(() => held.length > 0)
+      // A request that has given up waiting does not store its response.
+      const { headers } = await bench.get(`/${name}`, { [name]: 'bob' })
+      expect(headers['cache-status']).toBe('raftway; fwd=miss; stored')
+      held[0]?.end()
+      await ann
+    }
+  })
+
+  test('a long poll without credentials holds up the next one only briefly, and keeps its error', async () => {
+    const bench = await cacheBench({ workers })
+    const held: ServerResponse[] = []
+    bench.answer = (_request, response) => void held.push(response)
+    const both = [bench.get('/poll'), bench.get('/poll')]
+    await until('both polls', () => held.length === 2)
+    held[0]?.socket?.end('broken\r\n\r\n')
+    held[1]?.end()
+    expect(new Set((await Promise.all(both)).map(({ status }) => status))).toEqual(
+      new Set([200, 502]),
+    )
+  })
+
   test('when the first of many clients disconnects, the others still get the response', async () => {
     const bench = await cacheBench({ workers })
     let target: ServerResponse | null = null

@@ -42,6 +42,7 @@ export { foldCase, normalParameterName } from '#shared/text/name-spellings.ts'
 export { boundedBody } from '#gateway/request/phases/body-filters.ts'
 
 // gRPC
+export { GRPC_STATUSES } from '#shared/records/grpc-status.ts'
 export { grpcStatusHeaders, isGrpcType } from '#gateway/http/grpc.ts'
 export { parseGrpcWebCall, isRpc, type GrpcWebCall } from '#gateway/http/rpc-clients.ts'
 export { encodeEnvelope, ENVELOPE_HEAD_BYTES } from '#gateway/http/grpc-envelope.ts'

@@ -5,8 +5,6 @@ export const ownError = defineErrorMessages({
   'NOT_FOUND.rule': 'no gRPC method has a rule for this path',
   'METHOD_NOT_ALLOWED.rule':
     'the path does not support this method: Allow lists those that it does',
-  'METHOD_NOT_ALLOWED.client-stream':
-    'the gRPC method receives a stream of messages, so it needs a gRPC client',
   'UNSUPPORTED_MEDIA_TYPE.encoding':
     'the body must be uncompressed, or use gzip, deflate, br or zstd',
   'UPSTREAM_BAD_RESPONSE.grpc': 'the response of the gRPC service cannot be converted',

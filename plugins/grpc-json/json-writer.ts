@@ -9,10 +9,18 @@ import { ANY, FIELD_MASK, hasOwnFormat, nestedMessage, scalarOf, typeNameOf } fr
 import { protobuf } from './library.ts'
 import { chargeForMessage } from './message-cost.ts'
 
-const { create, fromBinary, ScalarType, toBinary, toJson, isWrapperDesc } = protobuf()
+const { BytesValueSchema, create, fromBinary, ScalarType, toBinary, toJson, isWrapperDesc } =
+  protobuf()
 
 /** How messages become JSON. */
-export type WriteOptions = { readonly registry: Registry; readonly alwaysEmitImplicit: boolean }
+export type WriteOptions = {
+  readonly registry: Registry
+  readonly alwaysEmitImplicit: boolean
+  readonly useProtoFieldName?: boolean
+}
+
+/** Ends the type URL of an Any whose bytes `wrapUnknown` has put into a BytesValue. */
+const WRAPPED = '#/google.protobuf.BytesValue'
 
 /** A field from which more fields can be reached counts as one that needs correction. */
 const SEARCHED_FIELDS_MAX = 100
@@ -20,15 +28,47 @@ const SEARCHED_FIELDS_MAX = 100
 /** By type, the fields in which `correct` may find something to change. */
 const CORRECTED = new WeakMap<DescMessage, readonly DescField[]>()
 
-/** Returns the JSON of a message, or of its part at the end of `fields`. Throws if it has none, as for an Any of an unknown type. */
+/** Returns the JSON of a message, or of its part at the end of `fields`. Throws if it has none, as for a time that is out of range. */
 export function writeJson(
   type: DescMessage,
   message: Message,
   fields: readonly DescField[],
   options: WriteOptions,
 ): unknown {
-  const whole = correct(type, toJson(type, message, options), options.registry)
-  return fields.reduce((json, field) => getOwnMember(json, field.jsonName) ?? unset(field), whole)
+  let written: unknown
+  try {
+    written = toJson(type, message, options)
+  } catch {
+    const { registry } = options
+    wrapUnknown(message, registry)
+    const getMessage = (name: string) =>
+      name === BytesValueSchema.typeName ? BytesValueSchema : registry.getMessage(name)
+    written = toJson(type, message, { ...options, registry: { ...registry, getMessage } })
+  }
+  return fields.reduce(
+    (json, field) => getOwnMember(json, nameOf(field, options)) ?? unset(field),
+    correct(type, written, options),
+  )
+}
+
+/** The library refuses an Any of an unknown type. This changes each one, in place, so that its JSON has its bytes in `value`. */
+function wrapUnknown(part: unknown, registry: Registry): void {
+  if (typeof part !== 'object' || part === null || part instanceof Uint8Array) return
+  const any = part as Any
+  if (any.$typeName !== ANY || !(any.value instanceof Uint8Array)) {
+    for (const each of Object.values(part)) wrapUnknown(each, registry)
+    return
+  }
+  if (any.typeUrl === '') return
+  const type = registry.getMessage(typeNameOf(any.typeUrl))
+  const inner = type ? fromBinary(type, any.value) : create(BytesValueSchema, { value: any.value })
+  wrapUnknown(inner, registry)
+  any.value = toBinary(type ?? BytesValueSchema, inner)
+  if (type === undefined) any.typeUrl += WRAPPED
+}
+
+function nameOf({ name, jsonName }: DescField, { useProtoFieldName }: WriteOptions): string {
+  return useProtoFieldName ? name : jsonName
 }
 
 /** Returns the JSON of the details in `grpc-status-details-bin`. One that cannot be converted keeps its bytes, as base64. */
@@ -63,35 +103,38 @@ function unset(field: DescField): unknown {
 }
 
 /** Corrects floats and field masks in the library's JSON, in place. */
-function correct(type: DescMessage, json: unknown, registry: Registry): unknown {
-  if (isWrapperDesc(type)) return correctValue(type.fields[0], json, registry)
+function correct(type: DescMessage, json: unknown, options: WriteOptions): unknown {
+  if (isWrapperDesc(type)) return correctValue(type.fields[0], json, options)
   if (!isObject(json)) return json
   if (type.typeName === ANY) {
-    const inner = registry.getMessage(typeNameOf(String(getOwnMember(json, '@type'))))
+    const url = String(getOwnMember(json, '@type'))
+    if (url.endsWith(WRAPPED)) return { ...json, '@type': url.slice(0, -WRAPPED.length) }
+    const inner = options.registry.getMessage(typeNameOf(url))
     if (inner === undefined) return json
-    if (!hasOwnFormat(inner)) return correct(inner, json, registry)
-    return { ...json, value: correct(inner, json['value'], registry) }
+    if (!hasOwnFormat(inner)) return correct(inner, json, options)
+    return { ...json, value: correct(inner, json['value'], options) }
   }
   for (const field of getOrCreate(CORRECTED, type, listCorrected)) {
-    const value = getOwnMember(json, field.jsonName)
-    if (value !== undefined) setOwn(json, field.jsonName, correctField(field, value, registry))
+    const value = getOwnMember(json, nameOf(field, options))
+    if (value !== undefined)
+      setOwn(json, nameOf(field, options), correctField(field, value, options))
   }
   return json
 }
 
-function correctField(field: DescField, json: unknown, registry: Registry): unknown {
-  const correctOne = (value: unknown): unknown => correctValue(field, value, registry)
+function correctField(field: DescField, json: unknown, options: WriteOptions): unknown {
+  const correctOne = (value: unknown): unknown => correctValue(field, value, options)
   if (field.fieldKind === 'list' && Array.isArray(json)) return json.map(correctOne)
   if (field.fieldKind !== 'map') return correctOne(json)
   const entries = Object.entries(asObject(json))
   return Object.fromEntries(entries.map(([key, value]) => [key, correctOne(value)]))
 }
 
-function correctValue(field: DescField, json: unknown, registry: Registry): unknown {
+function correctValue(field: DescField, json: unknown, options: WriteOptions): unknown {
   const { message, scalar } = field
   if (message === undefined)
     return scalar === ScalarType.FLOAT && typeof json === 'number' ? shortestFloat(json) : json
-  if (message.typeName !== FIELD_MASK) return correct(message, json, registry)
+  if (message.typeName !== FIELD_MASK) return correct(message, json, options)
   const paths = getOwnMember(json, 'paths')
   return formatMask(Array.isArray(paths) ? paths : [], maskSubjects(field, []))
 }

@@ -172,8 +172,8 @@ class CostReader {
     this.#hasPartialAny ||= value === undefined
     this.#budget.spend(MESSAGE_STEPS, url.length)
     const type = this.#conversion.registry.getMessage(typeNameOf(DECODER.decode(url)))
-    // The library reports it.
-    if (type === undefined) return
+    // An unknown type is written as its bytes.
+    if (type === undefined) return this.#budget.spend(0, value?.length ?? 0)
     this.readWhole(costOfType(type), value ?? NO_BYTES, depth + 1)
     if (type.typeName === FIELD_MASK) this.#budget.spend((value?.length ?? 0) * MASK_BYTE_STEPS)
   }
@@ -240,7 +240,7 @@ function costOfValue(field: DescField | DescExtension): FieldCost {
     inner: message ?? null,
     steps: (scalar === protobuf().ScalarType.FLOAT ? 4 : 1) + searched / COMPARISONS_PER_STEP,
     bytes: sizeOfValue(field),
-    nameBytes: field.jsonName.length + PUNCTUATION_BYTES,
+    nameBytes: Math.max(field.name.length, field.jsonName.length) + PUNCTUATION_BYTES,
   }
 }
 

@@ -27,11 +27,17 @@ export const schema = z
       .describe(
         'The full names of the services that REST clients may call, such as library.v1.Library. Default: all in `descriptors`.',
       ),
+    dialect: z
+      .enum(['grpc-gateway', 'grpc-gateway-v2', 'google'])
+      .optional()
+      .describe(
+        "Adopts the habits of version 1 or 2 of grpc-gateway, or those that Google's generated REST clients expect. Default: none.",
+      ),
     emitDefaults: z
       .boolean()
       .optional()
       .describe(
-        'Responses contain the fields that have their default value, such as 0 or an empty list. Default false.',
+        'Responses contain the fields that have their default value, such as 0 or an empty list. Default false, except with the dialect grpc-gateway-v2.',
       ),
     bodyBytesMax: z
       .int()

@@ -191,6 +191,7 @@ function setOnce(holder: Members, name: string, value: unknown): void {
 
 /** Returns the JSON for a text in the URL. The library reads numbers from strings. */
 function fromText(field: DescField, text: string): unknown {
+  if (field.message?.typeName === 'google.protobuf.Struct') return parseBody(Buffer.from(text))
   const scalar = scalarOf(field)
   if (scalar === ScalarType.BOOL) return TRUE.test(text) || (FALSE.test(text) ? false : text)
   // Base64 has no spaces, so the client has left a plus sign unescaped.

@@ -1,6 +1,7 @@
 import { unescape } from 'node:querystring'
 import type { DescField } from '@bufbuild/protobuf'
 import { decompressSync, getOwnMember, workScale, type BodyRules } from 'raftway/content'
+import { GRPC_STATUSES } from 'raftway/http'
 import {
   encodeHeaderValue,
   HttpHeaders,
@@ -28,6 +29,8 @@ const { fromBinary } = protobuf()
 export type ResponseRules = Pick<PluginSite, 'schedule'> & {
   readonly limits: BodyRules
   readonly json: WriteOptions
+  /** Errors have Google's form, and a stream is one JSON array. */
+  readonly isGoogle: boolean
 }
 
 type Dependencies = {
@@ -69,6 +72,7 @@ export class RestResponse implements ResponseWriter {
   readonly #messages: MessageReader
   readonly #isStream: boolean
   readonly #isRaw: boolean
+  readonly #isArray: boolean
   #head = NO_HEADERS
   /** Null until the target has ended the call. */
   #trailers: ReadonlyHeaders | null = null
@@ -84,8 +88,9 @@ export class RestResponse implements ResponseWriter {
     this.#dependencies = dependencies
     this.#rules = rules
     this.#messages = new MessageReader(rules.limits.bytesMax)
-    this.#isStream = method.methodKind === 'server_streaming'
+    this.#isStream = method.proto.serverStreaming
     this.#isRaw = isHttpBody(field === undefined ? method.output : nestedMessage(field))
+    this.#isArray = rules.isGoogle && this.#isStream && !this.#isRaw
   }
 
   start(_status: number, headers: ReadonlyHeaders): void {
@@ -183,6 +188,11 @@ export class RestResponse implements ResponseWriter {
           responseBody.reduce<unknown>((part, field) => readField(part, field), message),
         )
       const json = JSON.stringify(writeJson(method.output, message, responseBody, options))
+      if (this.#isArray)
+        return {
+          contentType: JSON_TYPE,
+          bytes: Buffer.from((this.#phase === 'holding' ? '[' : ',\n') + json),
+        }
       return this.#isStream
         ? { contentType: LINES_TYPE, bytes: Buffer.from(`{"result":${json}}\n`) }
         : { contentType: JSON_TYPE, bytes: Buffer.from(json) }
@@ -217,6 +227,8 @@ export class RestResponse implements ResponseWriter {
     if (code !== 0) return this.#fail(code, ending, trailers)
     if (!this.#messages.isEmpty) return this.#refuse(badResponse('it ends within a message'))
     if (this.#phase === 'streaming') return this.#endStream(trailers)
+    if (this.#isArray)
+      return this.#sendWhole(200, { contentType: JSON_TYPE, bytes: Buffer.from('[]') }, trailers)
     const emptyType = this.#isRaw ? BYTES_TYPE : LINES_TYPE
     const content = this.#isStream ? { contentType: emptyType, bytes: NO_BYTES } : this.#content
     if (content === null) return this.#refuse(badResponse('it has no message'))
@@ -226,16 +238,20 @@ export class RestResponse implements ResponseWriter {
   #fail(code: number, ending: ReadonlyHeaders, trailers: ReadonlyHeaders): void {
     // A file has no place for an error.
     if (this.#phase === 'streaming' && this.#isRaw) return this.abort()
+    const { isGoogle } = this.#rules
     const error = JSON.stringify({
-      code,
+      ...(isGoogle ? { code: HTTP_STATUSES[code], status: GRPC_STATUSES[code]?.name } : { code }),
       message: unescape(ending.get('grpc-message') ?? ''),
       details: writeDetails(ending.get('grpc-status-details-bin') ?? '', this.#rules.json),
     })
     if (this.#phase === 'holding') {
-      const content = { contentType: JSON_TYPE, bytes: Buffer.from(error) }
+      const content = {
+        contentType: JSON_TYPE,
+        bytes: Buffer.from(isGoogle ? `{"error":${error}}` : error),
+      }
       return this.#sendWhole(HTTP_STATUSES[code] ?? 500, content, trailers)
     }
-    this.#send(Buffer.from(`{"error":${error}}\n`))
+    this.#send(Buffer.from(`${this.#isArray ? ',' : ''}{"error":${error}}\n`))
     this.#endStream(trailers)
   }
 
@@ -255,6 +271,7 @@ export class RestResponse implements ResponseWriter {
   #endStream(trailers: ReadonlyHeaders): void {
     const { context, out } = this.#dependencies
     this.#phase = 'over'
+    if (this.#isArray) this.#send(Buffer.from(']'))
     // Many clients of HTTP/1.1 cannot read trailers.
     out.end(context.exchange.protocol === 'HTTP/2' ? trailers.omit(OF_GRPC) : NO_HEADERS)
   }

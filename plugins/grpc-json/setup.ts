@@ -21,6 +21,7 @@ import {
 } from 'raftway/plugin'
 import { getOrCreate } from 'raftway/util'
 import { Budget, BudgetExceeded } from './budget.ts'
+import { toGoogleError, unwrapMetadata } from './dialects.ts'
 import { ownError } from './error-messages.ts'
 import { InvalidField } from './invalid-field.ts'
 import type plugin from './plugin.ts'
@@ -35,7 +36,7 @@ import {
   type Rules,
 } from './rules.ts'
 
-type Route = ResponseRules & { readonly rules: Rules }
+type Route = ResponseRules & { readonly rules: Rules; readonly isGrpcGateway: boolean }
 
 /** Routes share the options of their API. */
 const RULES = new WeakMap<Parameters<typeof compileRules>[0], ReturnType<typeof compileRules>>()
@@ -51,7 +52,6 @@ const OF_GRPC = new HttpHeaders({
 })
 
 const NO_RULE = ownError('NOT_FOUND.rule')
-const CLIENT_STREAM = withHeaders(ownError('METHOD_NOT_ALLOWED.client-stream'), { Allow: '' })
 const NOT_JSON = errorReply('UNSUPPORTED_MEDIA_TYPE', { types: 'application/json' })
 /** `transform` skips gRPC responses, and its template may exist to hide fields. */
 const TRANSFORMED = withReason(
@@ -67,8 +67,21 @@ export const setup: Setup<typeof plugin> = (options, { plugins, schedule }) => {
   const rules = getOrCreate(RULES, options, compileRules)
   if ('issues' in rules) throw new Error(`grpc-json is invalid: ${rules.issues[0]?.message}`)
   const limits = bodyRules('grpc-json', options)
-  const json = { registry: rules.registry, alwaysEmitImplicit: options.emitDefaults === true }
-  const route = { rules, limits, json, schedule }
+  const { dialect, emitDefaults: alwaysEmitImplicit = dialect === 'grpc-gateway-v2' } = options
+  const json = {
+    registry: rules.registry,
+    alwaysEmitImplicit,
+    useProtoFieldName: dialect === 'grpc-gateway',
+  }
+  const isGoogle = dialect === 'google'
+  const route = {
+    rules,
+    limits,
+    json,
+    schedule,
+    isGoogle,
+    isGrpcGateway: dialect !== undefined && !isGoogle,
+  }
   const isTransformed = getOwnMember(getOwnMember(plugins, 'transform'), 'response') !== undefined
   const gather = {
     bytesMax: limits.bytesMax,
@@ -76,6 +89,7 @@ export const setup: Setup<typeof plugin> = (options, { plugins, schedule }) => {
     whole: (body: Buffer) => body,
   }
   return {
+    ...(isGoogle && { ownError: toGoogleError }),
     requestBody: ({ exchange }) => (isRpc(exchange) ? null : gather),
     respond(context) {
       if (isRpc(context.exchange)) return undefined
@@ -97,8 +111,6 @@ function translate(context: RequestContext, route: Route): StageResult {
     return withHeaders(ownError('METHOD_NOT_ALLOWED.rule'), { Allow: match.join(', ') })
   }
   const { binding } = match
-  const { methodKind } = binding.method
-  if (methodKind !== 'unary' && methodKind !== 'server_streaming') return CLIENT_STREAM
   const parts = {
     query: outgoing.path.slice(question + 1),
     body: binding.body === null ? NO_BODY : (outgoing.body ?? NO_BODY),
@@ -106,8 +118,9 @@ function translate(context: RequestContext, route: Route): StageResult {
   }
   if (parts.body.length === 0) return startCall(context, match, parts, route)
   // A form of another site can send JSON as text/plain, without a preflight.
-  if (!acceptsRawBody(binding) && !isJsonType(parseMediaType(parts.contentType)?.type ?? ''))
-    return NOT_JSON
+  const acceptsAnyType =
+    acceptsRawBody(binding) || (route.isGrpcGateway && !request.receivedHeaders.has('origin'))
+  if (!acceptsAnyType && !isJsonType(parseMediaType(parts.contentType)?.type ?? '')) return NOT_JSON
   const coding = parseContentEncoding(request.headers.get('content-encoding') ?? undefined)
   if (coding === null) return startCall(context, match, parts, route)
   if (!isKnownCoding(coding)) return ownError('UNSUPPORTED_MEDIA_TYPE.encoding')
@@ -127,7 +140,7 @@ function startCall(
   context: RequestContext,
   match: Match,
   parts: RequestParts,
-  { rules, limits }: Route,
+  { rules, limits, isGrpcGateway }: Route,
 ): Reply | undefined {
   const { outgoing, request, response } = context
   const { method } = match.binding
@@ -148,9 +161,10 @@ function startCall(
   outgoing.method = 'POST'
   outgoing.path = `/${fullName(method)}`
   outgoing.upgrade = null
+  if (isGrpcGateway) unwrapMetadata(context)
   request.headers.deleteAll(OF_JSON)
   request.headers.appendAll(OF_GRPC)
-  response.isLive ||= method.methodKind === 'server_streaming'
+  response.isLive ||= method.proto.serverStreaming
   context.isGrpc = true
   BINDINGS.set(context, match.binding)
   return undefined

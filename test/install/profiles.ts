@@ -40,6 +40,8 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
     'grpc-gateway',
     'grpc-interop',
     'grpc-web-clients',
+    'google-gax',
+    'opentelemetry-proto',
     'kafka',
     'kubernetes',
     'kubernetes-node',

@@ -264,6 +264,23 @@ export const TOOLS: readonly Tool[] = [
     programs: { 'grpc-web-clients': 'package.json' },
   },
   {
+    name: 'google-gax',
+    version: '6.18.1',
+    steps: [
+      {
+        using: 'npm',
+        script: 'npm install --silent --prefix . --ignore-scripts google-gax@6.18.1',
+      },
+    ],
+    programs: { 'google-gax': 'package.json' },
+  },
+  {
+    name: 'opentelemetry-proto',
+    version: '1.38.0',
+    steps: [pip('opentelemetry-proto==1.38.0')],
+    programs: { 'opentelemetry-proto': 'env/bin/python' },
+  },
+  {
     name: 'gateway-api-conformance',
     version: '1.7.0',
     steps: [{ using: 'go', script: GATEWAY_API_CONFORMANCE }],

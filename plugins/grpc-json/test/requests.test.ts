@@ -192,7 +192,6 @@ test.for<[string, string, string[], string]>([
 test.for<[string, number, string?]>([
   ['DELETE /items/1', 405, 'GET, REPORT, PUT, PATCH'],
   ['GET /items/1:cancel', 405, 'POST'],
-  ['POST /collect', 405, ''],
   ['GET /items/1/', 404],
   ['POST /shop.Shop/Unmapped', 404],
   ['POST /shop.Shop/Create', 404],

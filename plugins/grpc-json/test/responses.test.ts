@@ -170,7 +170,6 @@ test('messages that wait for their turn keep their order, and the status comes l
 
 const ITEM = framed(field(1, 'a'))
 const OK = { 'grpc-status': 0 }
-const UNKNOWN_ANY = framed(field(19, field(1, 'x/y.Z')))
 const BAD = 'UPSTREAM_BAD_RESPONSE'
 
 test.for<[string, Buffer, object, string]>([
@@ -179,7 +178,6 @@ test.for<[string, Buffer, object, string]>([
   ['two messages', Buffer.concat([ITEM, ITEM]), OK, BAD],
   ['a partial message', Buffer.concat([ITEM, ITEM.subarray(0, 6)]), OK, BAD],
   ['a damaged message', framed(Buffer.from([10, 9])), OK, BAD],
-  ['an Any of an unknown type', UNKNOWN_ANY, OK, BAD],
   ['a compressed message without an encoding', framed('x', 1), OK, BAD],
   ['the head of a huge message', Buffer.from([0, 1, 0, 0, 0]), OK, 'RESPONSE_TOO_LARGE'],
 ])('a response with %s gets 502', async ([, body, trailers, code]) => {
@@ -201,4 +199,16 @@ test('compressed messages are decompressed, up to bodyBytesMax', async () => {
   const { send } = await startGateway(upstream, { plugins })
   expect((await send('GET /items/1', undefined, { 'x-length': '2' })).json).toEqual({ id: 'aa' })
   expect((await send('GET /items/1', undefined, { 'x-length': '999' })).status).toBe(502)
+})
+
+test('an Any of an unknown type keeps its bytes, also within a known one', async () => {
+  const attached = (type: string, value: Buffer) =>
+    field(19, Buffer.concat([field(1, type), field(2, value)]))
+  const { upstream } = await grpcTarget((stream) => {
+    respond(stream, OK)
+    stream.end(framed(attached('x/shop.Item', attached('x/y.Z', Buffer.from('abc')))))
+  })
+  expect((await (await startGateway(upstream)).send('GET /items/1')).json).toEqual({
+    attachment: { '@type': 'x/shop.Item', attachment: { '@type': 'x/y.Z', value: btoa('abc') } },
+  })
 })

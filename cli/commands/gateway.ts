@@ -120,7 +120,7 @@ export const START_TUNING =
   client-address-from proxy-protocol forget-after route-drain share-port client-head client-idle client-body-rate client-keep-alive
   client-requests client-connections client-address-connections client-head-bytes client-head-fields client-target-bytes shed-late
   limit-counters redis-answer deny-targets allow-files allow-sockets aws-hosts kubeconfig country-database records-disk-mib
-  access-log-query access-log-sample access-log-max-size access-log-keep metrics otlp-sample advertise-mesh outbound-hosts
+  access-log-query access-log-sample access-log-max-size access-log-keep metrics otlp-encoding otlp-sample advertise-mesh outbound-hosts
   cache-memory-mib cache-disk-mib`.split(/\s+/)
 
 /** Returns the options of the commands that run a gateway. */

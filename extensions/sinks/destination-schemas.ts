@@ -184,6 +184,7 @@ const otlpSchema = z.strictObject({
   url: remoteUrlSchema.describe(
     'Where a collector accepts logs over HTTP, such as http://collector:4318/v1/logs.',
   ),
+  encoding: z.enum(['protobuf', 'json']).optional().describe('Default protobuf.'),
   ...authorization,
   tls,
 })

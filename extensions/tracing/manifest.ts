@@ -16,10 +16,10 @@ export const tracing = defineExtension({
   gatewayCounters: SPAN_COUNTERS,
   worker: () => ({
     async start({ options, metrics, services }) {
-      const { url, sample } = options.tracing
+      const { url, sample, encoding } = options.tracing
       if (url === null) return undefined
       const { OtlpTracer } = await import('./otlp-tracer.ts')
-      const tracer = new OtlpTracer({ gateway: options.name, url, sample }, metrics)
+      const tracer = new OtlpTracer({ gateway: options.name, url, sample, encoding }, metrics)
       services.provide('tracer', tracer)
       return tracer
     },

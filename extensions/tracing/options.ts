@@ -11,6 +11,14 @@ export const TRACING_OPTIONS = {
     parse: parseCollectorUrl,
     description: 'URL of an OpenTelemetry collector for traces, such as http://127.0.0.1:4318',
   },
+  encoding: {
+    flag: 'otlp-encoding',
+    type: 'choice',
+    choices: ['protobuf', 'json'],
+    section,
+    default: 'protobuf',
+    description: 'encoding of the spans that the collector gets',
+  },
   sample: {
     flag: 'otlp-sample',
     type: 'share',

@@ -5,7 +5,7 @@ import { classifyOutcome } from '#shared/records/outcome.ts'
 import type { RequestContext } from '#gateway/request/context.ts'
 import { effectiveStatus } from '#gateway/request/outcome.ts'
 import { without } from '#gateway/http/hop-by-hop.ts'
-import { VERSION } from '#shared/base/version.ts'
+import { encodeOtlp, type OtlpEncoding } from '#sdk/extension/otlp.ts'
 import type { Tracer } from '#gateway/request/tracer.ts'
 import {
   readTraceParent,
@@ -16,8 +16,9 @@ import {
 type TraceSettings = {
   /** Name of the gateway, part of every export. */
   readonly gateway: string
-  /** Where to send spans as OTLP/JSON. */
+  /** Where to send spans. */
   readonly url: string
+  readonly encoding: OtlpEncoding
   /** Share of new traces that are recorded, 0 to 1. */
   readonly sample: number
 }
@@ -156,16 +157,17 @@ export class OtlpTracer implements Tracer {
 
   /** Never rejects. Spans that were not accepted are counted. */
   async #post(spans: readonly OtlpSpan[]): Promise<void> {
-    const { url, gateway } = this.#settings
+    const { url } = this.#settings
     try {
+      const { type, body } = encodeOtlp('spans', spans, this.#settings)
       const { status } = await httpRequest({
         url,
         guard: null,
         pool: this,
         followsRedirects: true,
         method: 'POST',
-        headers: { 'Content-Type': 'application/json' },
-        body: otlpBody(gateway, spans),
+        headers: { 'Content-Type': type },
+        body,
         timeoutMs: TRACE_EXPORT_MS_MAX,
       })
       if (status >= 300) this.#counts.count('spansDropped', spans.length)
@@ -249,19 +251,6 @@ function buildSpans(context: RequestContext, trace: Trace, times: SpanTimes): re
     ],
   }
   return [server, client]
-}
-
-/** Returns the body of one export. `gateway` is the instance name. */
-function otlpBody(gateway: string, spans: readonly OtlpSpan[]): string {
-  const attributes = [
-    text('service.name', 'raftway'),
-    text('service.version', VERSION),
-    text('service.instance.id', gateway),
-  ]
-  const scope = { name: 'raftway', version: VERSION }
-  return JSON.stringify({
-    resourceSpans: [{ resource: { attributes }, scopeSpans: [{ scope, spans }] }],
-  })
 }
 
 /** A number cannot hold that many digits. So whole microseconds are followed by three zeros. */

@@ -37,7 +37,9 @@ export function openClickhouse(
     const login = authorizationFor(secrets, url, place)
     const body = await compressed(text, 'gzip')
     const headers = text === '' ? login : { ...login, 'content-encoding': 'gzip' }
-    return client.post({ url: address.href, headers, body: text === '' ? '' : body, signal })
+    return (
+      await client.post({ url: address.href, headers, body: text === '' ? '' : body, signal })
+    ).text
   }
   const read = async (signal: AbortSignal): Promise<readonly string[]> => {
     const describe = () => query(`DESCRIBE TABLE ${table} FORMAT TabSeparated`, {}, '', signal)

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
 import type { UpstreamTls } from '#shared/definitions/upstreams/upstream-tls.ts'
-import { closePool, httpRequest } from '#shared/net/http-client.ts'
+import { closePool, httpRequest, type HttpResponse } from '#shared/net/http-client.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { TlsSource } from '#gateway/upstream/connections/target-tls.ts'
 import { RecordsRefused } from './sink.ts'
@@ -38,12 +38,12 @@ export class SinkClient {
     this.#guard = guard
   }
 
-  /** Posts a body. Returns the text of the response. Throws RecordsRefused if the server rejects the body permanently. */
-  async post(call: Call): Promise<string> {
+  /** Posts a body. Throws RecordsRefused if the server rejects the body permanently. */
+  async post(call: Call): Promise<HttpResponse> {
     this.#tls.refresh()
     // The old connections close when they are idle.
     if (this.#tls.version > this.#pool.tlsVersion) this.#pool = { tlsVersion: this.#tls.version }
-    const { status, text } = await httpRequest({
+    const response = await httpRequest({
       ...call,
       method: 'POST',
       guard: this.#guard,
@@ -52,7 +52,8 @@ export class SinkClient {
       timeoutMs: SINK_RESPONSE_MS_MAX,
       responseBytesMax: SINK_RESPONSE_BYTES_MAX,
     })
-    if (status < 300) return text
+    const { status, text } = response
+    if (status < 300) return response
     const reason = `status ${status}${text === '' ? '' : `: ${text.slice(0, REASON_CHARS_MAX)}`}`
     if (status >= 400 && status < 500 && !OF_CALL.includes(status)) throw new RecordsRefused(reason)
     throw new Error(reason)

@@ -34,7 +34,7 @@ export function openHttp(
 
 /** Compresses a body in the thread pool, at fast levels. */
 export async function compressed(
-  text: string,
+  text: string | Uint8Array,
   compression: 'none' | 'gzip' | 'zstd',
 ): Promise<string | Uint8Array> {
   if (compression === 'none') return text

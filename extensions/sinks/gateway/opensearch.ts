@@ -46,7 +46,7 @@ export function openOpensearch(
       }
       const body = await compressed(lines.join(''), 'gzip')
       const response = JSON.parse(
-        await client.post({ url: bulk, headers, body, signal }),
+        (await client.post({ url: bulk, headers, body, signal })).text,
       ) as unknown
       checkBulkResponse(response as BulkResponse, records)
     },

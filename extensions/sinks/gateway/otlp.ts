@@ -1,6 +1,6 @@
 import type { OtlpDestination } from '../destination-schemas.ts'
 import { fieldsByName } from '#shared/records/access-record.ts'
-import { VERSION } from '#shared/base/version.ts'
+import { encodeOtlp, readRejection } from '#sdk/extension/otlp.ts'
 import { compressed } from './http.ts'
 import { SinkClient } from './http-client.ts'
 import type { DriverDependencies } from './open-sink.ts'
@@ -17,41 +17,30 @@ type Value =
 type Attribute = { readonly key: string; readonly value: Value }
 type Fields = Readonly<Record<string, string | number | null | undefined>>
 
-/** A collector's response when it accepted only some records. They must not be sent again (OTLP 1.7, partial success). */
-type ExportResponse = {
-  readonly partialSuccess?: {
-    readonly rejectedLogRecords?: string | number
-    readonly errorMessage?: string
-  }
-}
-
-/** An OpenTelemetry collector: a log record for each record, as JSON over HTTP. */
+/** An OpenTelemetry collector: a log record for each record, over HTTP. */
 export function openOtlp(
   place: OtlpDestination,
   { gateway, guard, secrets }: DriverDependencies,
 ): SinkDriver {
-  const { tls, url } = place
+  const { tls, url, encoding = 'protobuf' } = place
   const client = new SinkClient(url, tls, guard)
-  const attributes = [
-    toAttribute('service.name', 'raftway'),
-    toAttribute('service.version', VERSION),
-    toAttribute('service.instance.id', gateway),
-  ]
-  const scope = { name: 'raftway', version: VERSION }
   return {
     async send(records: readonly SinkRecord[], signal: AbortSignal): Promise<void> {
       const logRecords = records.map(({ text }) => toLogRecord(JSON.parse(text) as Fields))
-      const scopeLogs = [{ scope, logRecords }]
-      const body = JSON.stringify({ resourceLogs: [{ resource: { attributes }, scopeLogs }] })
+      const { type, body } = encodeOtlp('logs', logRecords, { gateway, encoding })
       const headers = {
         ...authorizationFor(secrets, url, place),
-        'content-type': 'application/json',
+        'content-type': type,
         'content-encoding': 'gzip',
       }
-      const text = await client.post({ url, headers, body: await compressed(body, 'gzip'), signal })
-      const response = (text === '' ? {} : JSON.parse(text)) as ExportResponse
-      const refused = Number(response.partialSuccess?.rejectedLogRecords ?? 0)
-      const reason = response.partialSuccess?.errorMessage ?? 'refused'
+      const { bytes } = await client.post({
+        url,
+        headers,
+        body: await compressed(body, 'gzip'),
+        signal,
+      })
+      // Rejected records must not be sent again (OTLP 1.7, partial success).
+      const { count: refused, reason } = readRejection(bytes)
       if (refused > 0) throw new PartialFailure(reason, { left: [], refused })
     },
     close: () => client.close(),
@@ -79,6 +68,6 @@ function toLogRecord({ time, traceId, ...fields }: Fields): object {
 
 function toAttribute(key: string, value: string | number): Attribute {
   if (typeof value === 'string') return { key, value: { stringValue: value } }
-  if (Number.isInteger(value)) return { key, value: { intValue: String(value) } }
+  if (Number.isSafeInteger(value)) return { key, value: { intValue: String(value) } }
   return { key, value: { doubleValue: value } }
 }

@@ -33,7 +33,7 @@ test('a Sink follows a renewed client certificate', async () => {
     const { certificate, key } = await authority.issue([name])
     await writeFile(path, certificate + key)
     const call = { url: target.url, headers: {}, body: 'x', signal: AbortSignal.timeout(20_000) }
-    await until(async () => (await client.post(call)) === 'ok' && shown === `CN=${name}`)
+    await until(async () => (await client.post(call)).text === 'ok' && shown === `CN=${name}`)
   }
   expect(shown).toBe('CN=new')
 })

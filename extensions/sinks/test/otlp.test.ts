@@ -3,15 +3,22 @@ import { expect, test } from 'vitest'
 import { startTarget } from '#test/gateway/support/target.ts'
 import { manyRecords, openTestSink } from './support.ts'
 
-test('records that a collector rejects are counted, and not sent again', async () => {
-  const rejected = { partialSuccess: { rejectedLogRecords: '2', errorMessage: 'too old' } }
-  const collector = await startTarget((_request, response) => {
-    response.setHeader('content-type', 'application/json').end(JSON.stringify(rejected))
-  })
-  const sender = await openTestSink({ otlp: { url: `${collector.url}/v1/logs` } })
-  await sender.deliver(manyRecords(5))
-  expect(sender.refused).toEqual([{ records: 2, reason: 'too old' }])
-  expect(collector.requests).toHaveLength(1)
-  await sender.close()
-  await collector.close()
-})
+const REJECTED = { partialSuccess: { rejectedLogRecords: '2', errorMessage: 'too old' } }
+
+test.for([
+  ['application/x-protobuf', {}, '\x0a\x0b\x08\x02\x12\x07too old'],
+  ['application/json', { encoding: 'json' }, JSON.stringify(REJECTED)],
+] as const)(
+  'records that a collector rejects in %s are counted, and not sent again',
+  async ([type, options, body]) => {
+    const collector = await startTarget(({ headers }, response) => {
+      response.setHeader('content-type', type).end(headers['content-type'] === type ? body : '')
+    })
+    const sender = await openTestSink({ otlp: { url: `${collector.url}/v1/logs`, ...options } })
+    await sender.deliver(manyRecords(5))
+    expect(sender.refused).toEqual([{ records: 2, reason: 'too old' }])
+    expect(collector.requests).toHaveLength(1)
+    await sender.close()
+    await collector.close()
+  },
+)

@@ -32,7 +32,8 @@ test('after a stop the collector has the spans of every worker', async () => {
   await Promise.all(Array.from({ length: 20 }, () => sendRaw(gateway.httpPort, get)))
   await gateway.stop()
   expect(collector.requests[0]?.url).toBe('/v1/traces')
-  expect(bodies.join('').split('"kind":2').length - 1).toBe(20)
+  expect(collector.requests[0]?.headers['content-type']).toBe('application/x-protobuf')
+  expect(bodies.join('').split('client.address').length - 1).toBe(20)
 })
 
 test('a share above 1, and a URL with a password, are refused', () => {

@@ -79,7 +79,7 @@ async function traced(
   ...definitions: readonly DefinitionInput[]
 ): Promise<OneWorker> {
   const started = await startImpatientWorker(
-    { options: { tracing: { url, sample } } },
+    { options: { tracing: { url, sample, encoding: 'json' } } },
     ...definitions,
   )
   closing.push(() => started.stop())

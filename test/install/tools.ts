@@ -1,7 +1,7 @@
 // Outside programs that tests run, other than the servers of test/servers and the packages of debian.ts.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { conda, goInstall, pip, type Recipe } from './recipe.ts'
+import { conda, goInstall, maven, pip, type Recipe } from './recipe.ts'
 
 const CLIENTS = join(import.meta.dirname, '../clients')
 
@@ -161,6 +161,35 @@ export const TOOLS: readonly Tool[] = [
       },
     ],
     programs: { 'agent-frameworks': 'package.json' },
+  },
+  {
+    name: 'coding-agents',
+    version: '1',
+    steps: [
+      {
+        using: 'npm',
+        script:
+          'npm install --silent --prefix . @openai/codex@0.177.3 @anthropic-ai/claude-code@2.1.358',
+      },
+    ],
+    // Other names than the commands, so that tests never run a developer's own installation.
+    programs: {
+      'openai-codex': 'node_modules/.bin/codex',
+      'claude-code': 'node_modules/.bin/claude',
+    },
+  },
+  {
+    name: 'spring-security',
+    version: '7.2.0',
+    system: ['java'],
+    steps: [
+      maven(
+        'org.springframework.security:spring-security-oauth2-client:7.2.0',
+        'org.springframework.security:spring-security-oauth2-jose:7.2.0',
+        'com.google.code.gson:gson:2.13.1',
+      ),
+    ],
+    programs: { 'spring-security': '.' },
   },
   {
     name: 'python-sdks',

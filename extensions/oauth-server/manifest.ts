@@ -20,7 +20,7 @@ export const plugin = definePlugin({
     OAUTH_INVALID_REQUEST: {
       status: 400,
       message:
-        'send a POST request with a form that has grant_type, no repeated parameter, and the secret in one place',
+        'send a POST request with a form or JSON that has grant_type, no repeated parameter, and the secret in one place',
     },
     OAUTH_INVALID_SCOPE: { status: 400, message: 'the client does not have this scope' },
     OAUTH_INVALID_TARGET: { status: 400, message: 'the server issues no tokens for this audience' },

@@ -65,6 +65,10 @@ export const setup: Setup<typeof plugin> = (options, host) => {
         grant_types_supported: ['client_credentials'],
         token_endpoint_auth_methods_supported: ['client_secret_basic', 'client_secret_post'],
         response_types_supported: [],
+        // No grant uses these, but Spring Security, MSAL and the MCP SDKs reject metadata without them.
+        authorization_endpoint: `${origin}${base}/authorize`,
+        subject_types_supported: ['public'],
+        id_token_signing_alg_values_supported: ['ES256'],
       })
     },
     ownError: ({ exchange }, error) => (isTokenPath(exchange.path) ? formatError(error) : error),

@@ -1,5 +1,6 @@
 import { unescape } from 'node:querystring'
 import { basicCredentials, type ApiKeyCredential } from 'raftway/callers'
+import { isObject, tryParseJson } from 'raftway/content'
 import { AddressThrottle } from 'raftway/counters'
 import {
   errorReply,
@@ -32,6 +33,7 @@ const HEADERS = {
   Pragma: 'no-cache',
 }
 const FORM_TYPE = /^application\/x-www-form-urlencoded\s*(;|$)/i
+const JSON_TYPE = /^application\/json\s*(;|$)/i
 const SINGLE_PARAMETERS = ['grant_type', 'scope', 'client_id', 'client_secret']
 
 /** Returns the handler of requests for tokens (RFC 6749 4.4). */
@@ -46,10 +48,13 @@ export function createTokenEndpoint(
   let signer = { version: -1, sign: null as ReturnType<typeof createTokenSigner> }
 
   return (context) => {
-    const { exchange, outgoing } = context
-    if (exchange.method !== 'POST' || !FORM_TYPE.test(exchange.header('content-type') ?? ''))
-      return refuse('OAUTH_INVALID_REQUEST', 'the request is not a POST with a form')
-    const form = new URLSearchParams(outgoing.body?.toString())
+    const { exchange } = context
+    const form = exchange.method === 'POST' ? readParameters(context) : null
+    if (form === null)
+      return refuse(
+        'OAUTH_INVALID_REQUEST',
+        'the request is not a POST with a form or a JSON object',
+      )
     // RFC 6749 3.1: a parameter without a value counts as omitted.
     const values = (name: string): string[] => form.getAll(name).filter((value) => value !== '')
     const repeated = SINGLE_PARAMETERS.find((name) => values(name).length > 1)
@@ -103,6 +108,26 @@ export function createTokenEndpoint(
     })
     return { ...reply({ headers: HEADERS, body }), isLogin: true }
   }
+}
+
+/** RFC 6749 requires a form, but generated SDKs also use JSON and the query. Null: the body is unreadable. */
+function readParameters({ exchange, outgoing }: RequestContext): URLSearchParams | null {
+  const [type, text] = [exchange.header('content-type') ?? '', outgoing.body?.toString() ?? '']
+  const isForm = text === '' || FORM_TYPE.test(type)
+  const json = isForm ? {} : JSON_TYPE.test(type) && tryParseJson(text)
+  if (!isObject(json)) return null
+  const form = new URLSearchParams(isForm ? text : '')
+  for (const [name, value] of Object.entries(json)) {
+    const texts = [value ?? []]
+      .flat()
+      .map((each) => (typeof each === 'string' ? each : JSON.stringify(each)))
+    for (const each of name === 'scope' ? [texts.join(' ')] : texts) form.append(name, each)
+  }
+  // URLs end up in logs, so the secret is never read from there.
+  const ignored = new Set(['client_secret', ...form.keys()])
+  for (const [name, value] of new URLSearchParams(exchange.query))
+    if (!ignored.has(name)) form.append(name, value)
+  return form
 }
 
 /** RFC 6749 2.3.1 has both parts form-encoded, but some clients encode nothing. Returns both readings, or null without Basic. */

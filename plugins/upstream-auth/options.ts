@@ -50,10 +50,10 @@ const oauthSchema = z.strictObject({
   clientId: textSchema.describe('The client id of the gateway at the issuer.'),
   clientSecret: secretNameSchema,
   clientAuth: z
-    .enum(['basic', 'post'])
+    .enum(['basic', 'basic-unencoded', 'post'])
     .optional()
     .describe(
-      'How the gateway sends its secret: in Authorization (basic, default) or in the form (post).',
+      'How the gateway sends its secret: in Authorization (basic, default), there without percent-encoding (basic-unencoded), or in the form (post).',
     ),
   scopes: z
     .array(z.string().regex(/^[!#-[\]-~]{1,256}$/, 'must be a scope of RFC 6749 3.3'))

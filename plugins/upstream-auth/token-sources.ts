@@ -31,7 +31,7 @@ export type OauthSource = {
   readonly client: {
     readonly tokenUrl: string
     readonly clientId: string
-    readonly clientAuth: 'basic' | 'post'
+    readonly clientAuth: 'basic' | 'basic-unencoded' | 'post'
     readonly ca: string | null
     readonly timeoutMs: number
     readonly form: Readonly<Record<string, string>>

@@ -43,15 +43,15 @@ export async function oauthClient(transport: OAuthTransport): Promise<OAuthClien
 export function clientAuthentication(
   oauth: typeof OAuth,
   secret: string | null,
-  method: 'basic' | 'post' = 'basic',
+  method: 'basic' | 'basic-unencoded' | 'post' = 'basic',
 ): OAuth.ClientAuth {
   if (secret === null) return oauth.None()
   if (method === 'post') return oauth.ClientSecretPost(secret)
   // `ClientSecretBasic` also escapes `-`, `_` and `.`, and many servers do not decode them.
   return (_server, { client_id: id }, _body, headers) => {
     const escaped = [id, secret].map((each) =>
-      new URLSearchParams({ '': each }).toString().slice(1),
+      method === 'basic' ? new URLSearchParams({ '': each }).toString().slice(1) : each,
     )
-    headers.set('authorization', `Basic ${btoa(escaped.join(':'))}`)
+    headers.set('authorization', `Basic ${Buffer.from(escaped.join(':')).toString('base64')}`)
   }
 }

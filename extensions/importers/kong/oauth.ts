@@ -45,7 +45,6 @@ export const readOAuth: PluginReader = (config, draft, site) => {
       `${place}.config.scopes`,
       'targets get no X-Authenticated-Scope, and a client that asks for no scope gets all',
     )
-  remarks.note(`${place}: clients must request tokens with a form, not with JSON`)
   draft.oauth = oauth
   draft.plugins.jwt = {
     ...(header.toLowerCase() !== 'authorization' && { header }),

@@ -256,3 +256,26 @@ test('a gateway issues and verifies tokens after a restart without nodes', async
   for (const token of [before, await fetchToken()])
     expect(await call(token, '/orders', alone)).toBe(CLIENT)
 })
+
+test('parameters may be JSON, and all but the secret may be in the query', async () => {
+  const { issuer } = await startIssuer()
+  const own = basic(CLIENT, SECRET)
+  const json = { 'content-type': 'application/json' }
+  const all = { grant_type: 'client_credentials', client_id: CLIENT, client_secret: SECRET }
+  const cases: readonly [string, Record<string, string>, unknown, string?][] = [
+    [GRANT, own, undefined],
+    [GRANT, { ...own, ...json }, undefined],
+    [GRANT, json, all],
+    ['', json, { ...all, scope: null, resource: AUDIENCES, ttl: 5 }],
+    ['', json, { ...all, scope: ['partner', 'admin'] }, 'invalid_scope'],
+    [`${GRANT}&scope=admin`, own, undefined, 'invalid_scope'],
+    [new URLSearchParams(all).toString(), {}, undefined, 'invalid_client'],
+    ['', json, { ...all, scope: {} }, 'invalid_scope'],
+    ['', json, null, 'invalid_request'],
+  ]
+  for (const [query, headers, value, error] of cases) {
+    const body = value === undefined ? null : JSON.stringify(value)
+    const response = await fetch(`${issuer}/token?${query}`, { method: 'POST', headers, body })
+    expect(await response.json()).toMatchObject(error ? { error } : { token_type: 'Bearer' })
+  }
+})

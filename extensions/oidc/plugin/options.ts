@@ -35,10 +35,10 @@ export const schema = z.strictObject({
     .optional()
     .describe('Omitted: the gateway is a public client with PKCE.'),
   clientAuth: z
-    .enum(['basic', 'post'])
+    .enum(['basic', 'basic-unencoded', 'post'])
     .optional()
     .describe(
-      'How the gateway sends its secret: in Authorization (basic, default) or in the form (post).',
+      'How the gateway sends its secret: in Authorization (basic, default), there without percent-encoding (basic-unencoded), or in the form (post).',
     ),
   sessionSecret: secretNameSchema.describe(
     'Encrypts the session cookies. At least 32 characters. Changing it ends all sessions.',

@@ -23,10 +23,10 @@ export const schema = z.strictObject({
     .describe('The client id of the gateway at the authorization server.'),
   clientSecret: secretNameSchema,
   clientAuth: z
-    .enum(['basic', 'post'])
+    .enum(['basic', 'basic-unencoded', 'post'])
     .optional()
     .describe(
-      'How the gateway sends its secret: in Authorization (basic, default) or in the form (post).',
+      'How the gateway sends its secret: in Authorization (basic, default), there without percent-encoding (basic-unencoded), or in the form (post).',
     ),
   issuers: issuersSchema
     .optional()

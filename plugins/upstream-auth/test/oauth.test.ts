@@ -377,3 +377,10 @@ test.each([false, true])(
     expect([thief.seen.length, target.seen.length]).toEqual([0, 1])
   },
 )
+
+test('basic-unencoded sends the secret as it is', async () => {
+  const { send, worker, issuer } = await start({ clientAuth: 'basic-unencoded', clientId: 'a@b' })
+  worker.apply(secret('client', 'ab+c/d~e=='))
+  await send()
+  expect(authorizations(issuer)).toEqual([`Basic ${btoa('a@b:ab+c/d~e==')}`])
+})

@@ -5,6 +5,7 @@
 export { rateLimit } from '#gateway/request/limits/rate-limit.ts'
 export { rateLimitReader, type LimitUsage } from './counters/read-rate-limits.ts'
 export { AddressThrottle } from './counters/address-throttle.ts'
+export { claimOnce } from './counters/claim-once.ts'
 export { ifEnforced, isEnforced } from '#shared/registry/enforce.ts'
 export { LIMIT_WINDOW_MS_MAX } from '#shared/base/bounds.ts'
 

@@ -55,6 +55,7 @@ export class RequestContext {
     isGuessable: false,
     fields: NO_FIELDS,
     isExempt: false,
+    isUncounted: false,
     isEnvelope: false,
     sentBy: null,
     model: null,
@@ -203,6 +204,8 @@ type Access = {
   fields: readonly string[]
   /** The request counts against no limit or quota. */
   isExempt: boolean
+  /** Like `isExempt`, but limits of concurrency apply. For a request that continues a call that was counted. */
+  isUncounted: boolean
   /** The request only carries inner requests, so descriptions of the API do not apply to it. See `Envelope`. */
   isEnvelope: boolean
   /** For an inner request, the client's request that carries it. */
@@ -247,8 +250,8 @@ type OutgoingRequest = {
   bytes: number
   /** The Secrets whose placeholders plugins have inserted. Null: none. */
   secrets: RequestSecrets | null
-  /** The only target that can serve the request, by `attempt.token`, and the reply if it is gone. Null: any target. */
-  pinned: { readonly token: string; readonly lost: Reply } | null
+  /** The target for the request, by `attempt.token`. If it is gone, `lost` is the reply, or with null another target takes over. */
+  pinned: { readonly token: string; readonly lost: Reply | null } | null
   /** The request may be retried, although its method is not idempotent. */
   isRepeatable: boolean
   /** Replaces the upstream's idle timeout, unless the route sets one. */

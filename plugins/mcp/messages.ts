@@ -14,7 +14,12 @@ type StrictBody = {
   readonly body: Buffer
   /** The id of the request, as parsed. Undefined for a batch or a notification. */
   readonly id: unknown
+  /** Null for a batch. */
+  readonly message: Message | null
 }
+
+/** Size of an MCP message that the gateway reads, and the most that `mcp-tools` accepts. @limit Other plugins */
+export const MCP_MESSAGE_BYTES_MAX = 4 * 1_024 * 1_024
 
 /** Since this version, results have `resultType`, and servers compare `Mcp-Method` and `Mcp-Name` with the body. */
 export const STATELESS_SINCE = '2026-07-28'
@@ -30,8 +35,13 @@ export function readStrictly(body: Buffer, header: Header): StrictBody | null {
   const value = parseExactly(body.toString('utf8'))
   const messages: readonly unknown[] = Array.isArray(value) ? value : [value]
   if (!messages.every(isUnambiguous)) return null
-  const id = isObject(value) ? value['id'] : undefined
-  return { operations: messages.map(toOperation), body: Buffer.from(JSON.stringify(value)), id }
+  const message = isObject(value) ? value : null
+  return {
+    operations: messages.map(toOperation),
+    body: Buffer.from(JSON.stringify(value)),
+    id: message?.['id'],
+    message,
+  }
 }
 
 /**

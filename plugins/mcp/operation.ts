@@ -10,7 +10,7 @@ export type McpOperation = {
 
 /** Methods that change nothing, or that start something not yet visible to anyone. `tools/call` is not one of them. */
 const REPEATABLE =
-  /^(?:initialize|notifications\/initialized|ping|server\/discover|subscriptions\/listen|.+\/list)$/
+  /^(?:initialize|notifications\/initialized|ping|server\/discover|subscriptions\/listen|tasks\/(?:get|result)|.+\/list)$/
 /** Clients encode names that are not valid header values. */
 const ENCODED = /^=\?base64\?(.*)\?=$/
 
@@ -27,6 +27,12 @@ export function operationOfHeaders(request: Pick<RequestToExplain, 'header'>): M
     method: request.header('mcp-method') ?? null,
     name: encoded === undefined ? name : Buffer.from(encoded, 'base64').toString('utf8'),
   }
+}
+
+/** Returns the value of `Mcp-Name` for a name. */
+export function encodeName(name: string): string {
+  const isPlain = /^[ -~]*$/.test(name) && name === name.trim() && !ENCODED.test(name)
+  return isPlain ? name : `=?base64?${Buffer.from(name).toString('base64')}?=`
 }
 
 /** Returns whether a name is one of these. `*` at the end of a pattern stands for any text. */

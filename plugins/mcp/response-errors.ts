@@ -13,17 +13,17 @@ const METHOD_NOT_FOUND = -32_601
  */
 const CLIENTS_MISTAKE = /^(?:MCP error -32603: )?\[\s*\{|^duplicate "|invalid during session/
 
-/** Returns a filter that reports a JSON-RPC error in a response with status 200, in JSON or as an event. */
-export function errorReader(context: RequestContext): StreamedBody {
+/** Returns a filter that reports a JSON-RPC error in a response with status 200, in JSON or as an event. It then runs `next`. */
+export function errorReader(context: RequestContext, next: StreamedBody | null): StreamedBody {
   let tail = Buffer.alloc(0)
   return {
-    keepsLength: true,
+    ...(next ?? { keepsLength: true }),
     data(bytes, from, to, pass) {
       const piece = bytes.subarray(Math.max(from, to - TAIL_BYTES_MAX), to)
       tail = Buffer.concat([tail, piece]).subarray(-TAIL_BYTES_MAX)
       // A client may disconnect as soon as it has the message, before the stream ends.
       if (tail.includes('"error"')) report(tail.toString().trim(), context)
-      return pass(bytes, from, to)
+      return next === null ? pass(bytes, from, to) : next.data(bytes, from, to, pass)
     },
   }
 }

@@ -4,7 +4,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
 export type McpSession = { readonly id: string; readonly token: string }
 
 const SIGNATURE_CHARS = 16
-const TAGGED = /^([!-~]+)\.([0-9a-z]{1,7})\.([\w-]{16})$/
+const TAGGED = /^(.+)\.([0-9a-z]{1,7})\.([\w-]{16})$/s
 
 /**
  * Gives clients a session id with a tag that identifies the issuing target. Every gateway can read the tag without a shared table. It
@@ -19,20 +19,21 @@ export class McpSessions {
 
   /** The id for the client. */
   tagged({ id, token }: McpSession): string {
-    return `${id}.${token}.${this.#sign(id, token)}`
+    return `${id}.${token}.${this.sign(`${token}\n${id}`)}`
   }
 
   /** Null: no gateway of this cluster issued this id. */
   read(text: string): McpSession | null {
     const [, id, token, signature] = TAGGED.exec(text) ?? []
     if (id === undefined || token === undefined || signature === undefined) return null
-    const right = Buffer.from(this.#sign(id, token))
+    const right = Buffer.from(this.sign(`${token}\n${id}`))
     return timingSafeEqual(right, Buffer.from(signature)) ? { id, token } : null
   }
 
-  #sign(id: string, token: string): string {
+  /** Returns a signature that only gateways of this cluster can create. */
+  sign(text: string): string {
     return createHmac('sha256', Buffer.from(this.#key))
-      .update(`${token}\n${id}`)
+      .update(text)
       .digest('base64url')
       .slice(0, SIGNATURE_CHARS)
   }

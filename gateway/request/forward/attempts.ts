@@ -73,10 +73,9 @@ export class Attempts {
       this.#recordService()
     }
     const { exchange, outgoing } = this.#context
-    this.target =
-      outgoing.pinned === null
-        ? chooseTarget(this.#live, exchange, this.#failed, nowMs)
-        : pinnedTarget(this.#live, outgoing.pinned.token)
+    const { pinned } = outgoing
+    this.target = pinned === null ? null : pinnedTarget(this.#live, pinned.token)
+    if (!pinned?.lost) this.target ??= chooseTarget(this.#live, exchange, this.#failed, nowMs)
     return this.target
   }
 
@@ -194,8 +193,11 @@ export class Attempts {
       readonly isTryTimeout: boolean
     },
   ): boolean {
+    const { outgoing } = this.#context
+    if (outgoing.pinned?.lost === null && !attempt.isSent && isTargetsFault(failure))
+      outgoing.pinned = null
     // A server that cannot be reached has lost its sessions.
-    if (this.#context.outgoing.pinned !== null && !attempt.isSent) return false
+    if (outgoing.pinned !== null && !attempt.isSent) return false
     const { isRepeatable } = this
     const failed = { ...attempt, isRepeatable, code: failure.code, attemptsLeft: this.#left }
     return mayRetry(failed) && this.#spendRetryBudget()
@@ -215,7 +217,7 @@ export class Attempts {
   replyFor(failure: UpstreamFailure, isSent: boolean): Reply {
     // A target that is only busy still has the session.
     const { pinned } = this.#context.outgoing
-    return pinned !== null && !isSent && isTargetsFault(failure)
+    return pinned?.lost && !isSent && isTargetsFault(failure)
       ? pinned.lost
       : upstreamErrorReply(failure)
   }

@@ -99,6 +99,7 @@ export function rateLimit(
     const all = limits.of(options.isAlone ? null : context.access.entitlements)
     for (const limit of all) {
       if (options.countsOnlyCharges === true && !countsCharges(limit)) continue
+      if (context.access.isUncounted && limit.rule.algorithm !== 'concurrency') continue
       if (!limit.concerns(context) || !fitsCall(limit, context)) continue
       if (store !== null && limit.scope === 'cluster') {
         const one = storedLimit(context, limit)

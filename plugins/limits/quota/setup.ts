@@ -88,6 +88,7 @@ function quotaCheck(
 
   return (context) => {
     if (context.access.isExempt) return undefined
+    if (context.access.isUncounted) return limits?.(context)
     const refused = checkQuotas(context)
     if (refused !== undefined) return refused
     const limited = limits?.(context)

@@ -15,6 +15,7 @@ import {
 import { getOrCreate, Preparation, VERSION, whenReady } from 'raftway/util'
 import { MCP_FREE_BYTES_MAX, MCP_NAME_CHARS_MAX } from '../call.ts'
 import type { McpOperation } from '../operation.ts'
+import { spendAllowance } from '../follow-ups.ts'
 import { hasAllowedOrigin } from '../origin.ts'
 import { recordCall } from '../record.ts'
 import { compileAccess } from '../tools/access.ts'
@@ -91,6 +92,8 @@ export const setup: Setup<typeof plugin> = (options, host) => {
     requestBody(context) {
       const call = calls.get(context)
       if (call === undefined) return null
+      // The limits of `mcp-tools` come next. `read` decides about the others.
+      context.access.isExempt = false
       return { bytesMax: TOOL_CALL_BYTES_MAX, whole: (body) => (call.body = body) }
     },
     beforeLimits(context) {
@@ -154,6 +157,8 @@ class Server {
     const name = textIn(params, 'name')
     const tool = method === 'tools/call' ? this.#catalog.tools.get(name) : undefined
     call.operation = { method: method.slice(0, MCP_NAME_CHARS_MAX), name: tool ? name : null }
+    context.access.isUncounted =
+      method === 'tools/list' && spendAllowance('lists', context, this.#dependencies.services)
     if (method !== 'tools/call') return () => this.#describe(message, context)
     const given = params['arguments'] ?? {}
     if (tool === undefined || !isObject(given) || !this.#mayCall(name, context)) {

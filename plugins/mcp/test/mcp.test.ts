@@ -295,11 +295,16 @@ describe('a call', () => {
     const locked = api('locked', '/', mcp(a), { plugins: { 'key-auth': {} } })
     const one = await gateway(api('x', '/', mcp(a)))
     await call(one, 'tools/call', {}, { name: 'search' })
-    await call(one, 'tools/call', {
-      'Mcp-Protocol-Version': '2026-07-28',
-      'Mcp-Method': 'tools/call',
-      'Mcp-Name': 'search',
-    })
+    await call(
+      one,
+      'tools/call',
+      {
+        'Mcp-Protocol-Version': '2026-07-28',
+        'Mcp-Method': 'tools/call',
+        'Mcp-Name': 'search',
+      },
+      { name: 'search' },
+    )
     await call(one, 'tools/call', {}, { name: 'no name'.repeat(100) })
     a.failNext(500)
     await call(one, 'resources/read', {}, { uri: 'file:///a' })

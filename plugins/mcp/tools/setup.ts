@@ -11,8 +11,6 @@ import {
   type Reply,
   type RequestContext,
   type Setup,
-  type StreamedBody,
-  type ByteSink,
 } from 'raftway/plugin'
 import { allowedUpgrade } from 'raftway/routing'
 import type { ErrorCode } from 'raftway/util'
@@ -23,10 +21,12 @@ import {
   isEncoded,
   isObject,
   isPlainJson,
+  MCP_MESSAGE_BYTES_MAX,
   parseExactly,
   readStrictly,
   type Header,
 } from '../messages.ts'
+import { eventFilter } from '../message-filters.ts'
 import { toolMatcher } from '../operation.ts'
 import { CALLS } from '../call.ts'
 import { compileAccess } from './access.ts'
@@ -224,9 +224,6 @@ function withoutTools(text: string, mayCall: (name: string) => boolean): string 
   return isChanged ? JSON.stringify(left) : null
 }
 
-/** Size of an MCP message on a route with `mcp-tools`. @limit Other plugins */
-const MCP_MESSAGE_BYTES_MAX = 4 * 1_024 * 1_024
-
 const TOO_LARGE = errorReply('RESPONSE_TOO_LARGE', { bytesMax: MCP_MESSAGE_BYTES_MAX })
 
 const ID = String.raw`"id":\s*(-?\d+|"(?:[^"\\]|\\.)*")`
@@ -250,79 +247,4 @@ function errorEventFor(start: string, end: string, requestId: unknown): string |
   const written = (FIRST_ID.exec(start) ?? LAST_ID.exec(end))?.[1]
   const id = written === undefined ? requestId : parseExactly(written)
   return id === undefined ? null : tooLargeFor(id).body.toString()
-}
-
-/** The end of an event: two line endings, each LF, CRLF or CR (WHATWG HTML 9.2.5). */
-const END = /(?:\r\n|\n|\r(?=[^\n]))(?:\r\n|\n|\r(?=[^\n]))/g
-/** The longest end of an event, without its last character. */
-const TAIL_CHARS = 3
-/** How much is kept of both ends of an event that is too large. */
-const EDGE_CHARS = 512
-
-/**
- * Edits the data of events in a stream, one event after the other. `edit` returns null to leave an event as it is. An event that is
- * too large is replaced with the data that `replace` returns for its first and last characters, or dropped if that is null.
- */
-export function eventFilter(
-  edit: (data: string) => string | null,
-  eventBytesMax: number,
-  replace: (start: string, end: string) => string | null,
-): StreamedBody {
-  /** The start of an event, with one character per byte. Only `tail` may hold a part of its end, so `held` is not searched again. */
-  let held = ''
-  let tail = ''
-  /** The start of an event that is too large. `held` then has only its latest characters. Null: it is not too large. */
-  let start: string | null = null
-  const emit = (event: string, pass: ByteSink): boolean => {
-    const bytes = Buffer.from(event, 'latin1')
-    const text = bytes.toString('utf8')
-    const edited =
-      start === null
-        ? editEvent(text, edit)
-        : replaceEvent(start, replace(start, text.slice(-EDGE_CHARS)))
-    start = null
-    const sent = edited === null ? bytes : Buffer.from(edited)
-    return sent.length === 0 || pass(sent, 0, sent.length)
-  }
-  return {
-    data(bytes, from, to, pass) {
-      const text = tail + bytes.toString('latin1', from, to)
-      let mayContinue = true
-      let at = 0
-      for (const { index, 0: end } of text.matchAll(END)) {
-        mayContinue = emit(held + text.slice(at, index + end.length), pass)
-        held = ''
-        at = index + end.length
-      }
-      const tailAt = Math.max(at, text.length - TAIL_CHARS)
-      held += text.slice(at, tailAt)
-      tail = text.slice(tailAt)
-      if (held.length > eventBytesMax) {
-        start ??= Buffer.from(held.slice(0, EDGE_CHARS), 'latin1').toString()
-        held = held.slice(-EDGE_CHARS)
-      }
-      return mayContinue
-    },
-    end(pass) {
-      if (tail !== '') emit(held + tail, pass)
-      return undefined
-    },
-  }
-}
-
-/** Keeps the event's id, so that a client that resumes does not get it again. */
-function replaceEvent(start: string, data: string | null): string {
-  const id = /^id:.*(?=[\r\n])/m.exec(start)?.[0]
-  return data === null ? '' : `${id === undefined ? '' : `${id}\n`}data: ${data}\n\n`
-}
-
-function editEvent(event: string, edit: (data: string) => string | null): string | null {
-  const lines = event.split(/\r\n|\n|\r/)
-  const isData = (line: string): boolean => /^data(?::|$)/.test(line)
-  const data = lines.filter(isData).map((line) => line.replace(/^data:? ?/, ''))
-  if (data.length === 0) return null
-  const edited = edit(data.join('\n'))
-  if (edited === null) return null
-  const others = lines.filter((line) => line !== '' && !isData(line))
-  return [...others, `data: ${edited}`, '', ''].join('\n')
 }

@@ -68,15 +68,15 @@ test.each<[string, Parameters<typeof toolBench>[0]]>([
       ],
     },
   ],
-])('%s counts a tool call once, and the handshake never', async (name, options) => {
+])('%s counts a tool call once, and the handshake and lists never', async (name, options) => {
   const { call, rpc } = await toolBench(options)
   const caller = as(name.includes('Plan') ? 'eve' : 'ada')
-  for (const method of ['initialize', 'ping', 'tools/list']) await rpc(method, {}, caller)
+  for (const method of ['initialize', 'ping', 'tools/list', 'other']) await rpc(method, {}, caller)
   expect(await call('getPet', { id: 1 }, caller)).toBe('GET /pets/1')
   expect(await call('getPet', { id: 2 }, caller)).toBe('GET /pets/2')
   expect(await call('getPet', { id: 3 }, caller)).toMatch(/^error: HTTP 429/)
   expect(await rpc('initialize', {}, caller)).toHaveProperty('result')
-  expect(await rpc('tools/list', {}, caller)).not.toHaveProperty('result')
+  expect(await rpc('tools/list', {}, caller)).toHaveProperty('result')
 })
 
 test('a tool call takes one slot of concurrency-limit', async () => {
@@ -254,4 +254,13 @@ test.each([
   expect(await call('getPet', { id: 1 })).toContain(note)
   await expect.poll(() => open).toBe(0)
   expect(worker.records()).toHaveLength(2)
+})
+
+test('the limits of mcp-tools apply', async () => {
+  const limits = [{ tools: ['*'], limits: [{ name: 'once', limit: 1, window: '1h' }] }]
+  const { call } = await toolBench({
+    spec: { plugins: { 'mcp-tools': { allow: [{ tools: ['*'] }], limits } } },
+  })
+  expect(await call('getPet', { id: 1 })).toBe('GET /pets/1')
+  expect(await call('getPet', { id: 2 })).toContain('OVER_RATE_LIMIT')
 })

@@ -6,6 +6,10 @@ import { isModelMember } from './other-models.ts'
 const KNOWN =
   /^(?:accept|user-agent|anthropic-(?:version|beta|dangerous-direct-browser-access)|openai-beta|idempotency-key|x-client-request-id|x-stainless-[a-z-]+|traceparent|tracestate)$/
 
+/** Codex describes its session in these, and announces the format of its body. */
+const OF_CODEX =
+  /^(?:originator|(?:session|thread)-id|x-openai-subagent|x-(?:openai-internal-)?codex-[a-z-]+)$/
+
 /** Headers that select the caller's account. With our key, they could select another of our projects. */
 export const ACCOUNT_HEADERS: readonly string[] = [
   'authorization',
@@ -26,7 +30,11 @@ export function dropUnknownHeaders(context: RequestContext, listed: readonly str
     .rawNames()
     .map((name) => name.toLowerCase())
     .filter(
-      (name) => classifyHeader(name) !== 'gateway' && !KNOWN.test(name) && !listed.includes(name),
+      (name) =>
+        classifyHeader(name) !== 'gateway' &&
+        !KNOWN.test(name) &&
+        !OF_CODEX.test(name) &&
+        !listed.includes(name),
     )
   // The plugin sets the first two itself.
   request.removeReceived(['accept-encoding', 'content-type', ...unknown])

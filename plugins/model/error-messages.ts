@@ -2,17 +2,14 @@ import { defineErrorMessages } from 'raftway/plugin'
 
 /** Returns one of the plugin's replies. */
 export const ownError = defineErrorMessages({
-  'NOT_FOUND.model': 'no such model is served here in this format: GET /v1/models lists the names',
-  'NOT_FOUND.model-others':
-    'the call also names other models, and no provider here serves all of them: GET /v1/models lists the names',
-  'NOT_FOUND.model-prompt':
-    'this stored prompt is not served here without a model: add "model" to the call',
+  'NOT_FOUND.model': ({ name }: { readonly name: string }) =>
+    `the model "${name}" is not served here in this format: GET /v1/models lists the names`,
+  'NOT_FOUND.model-others': ({ name }: { readonly name: string }) =>
+    `the call also names other models (${name}), and no provider here serves all of them: GET /v1/models lists the names`,
+  'NOT_FOUND.model-prompt': ({ name }: { readonly name: string }) =>
+    `the stored prompt "${name}" is not served here without a model: add "model" to the call`,
   'NOT_FOUND.model-call':
     'the supported endpoints are chat/completions, completions, responses, embeddings, messages and models, directly below the route or its /v1',
-  'ACCESS_DENIED.model-price': ({ name }: { readonly name: string }) =>
-    `a budget applies to this call, and "${name}" has no price: call without it, or ask the operator to add it to the prices`,
-  'ACCESS_DENIED.model-images':
-    'a budget applies to this call, and the cost of generated images cannot be counted: omit the tool image_generation',
   'BAD_REQUEST.model-body': 'the body must be one JSON object with members, not compressed',
   'BAD_REQUEST.model-name': 'the body must have the name of a model in "model"',
   'BAD_REQUEST.model-member': ({ name }: { readonly name: string }) =>
@@ -22,8 +19,6 @@ export const ownError = defineErrorMessages({
   'BAD_REQUEST.model-method': 'the method of a call cannot be overridden: omit "_method"',
   'BAD_REQUEST.model-state':
     'the call contains ids or reasoning from a provider that does not serve this model, or from several providers: use the earlier model, or start a new conversation',
-  'BAD_REQUEST.model-websocket':
-    'the WebSocket mode is not supported, because its tokens cannot be counted: send POST requests with "stream": true',
   'BAD_REQUEST.model-grpc':
     'the tokens of a gRPC call cannot be counted: send the call with Content-Type: application/json',
   'BAD_REQUEST.model-background':

@@ -24,8 +24,15 @@ export class HeldResponse implements ResponseWriter {
   /** The client has an error, so nothing is missing if the provider disconnects. */
   #isConcluded = false
   readonly #isStream: boolean
+  readonly #lastEvent: Buffer | null
 
-  constructor(type: 'stream' | 'json', { after }: Pick<PluginServices, 'after'>) {
+  /** `lastEvent` ends a stream that breaks. Null: the connection is cut instead. */
+  constructor(
+    type: 'stream' | 'json',
+    lastEvent: Buffer | null,
+    { after }: Pick<PluginServices, 'after'>,
+  ) {
+    this.#lastEvent = lastEvent
     this.#isStream = type === 'stream'
     this.stopTimer = after(MODEL_HOLD_MS_MAX, () => {
       this.release()
@@ -107,6 +114,10 @@ export class HeldResponse implements ResponseWriter {
 
   abort(): void {
     if (this.#isConcluded) return this.end()
+    if (this.#lastEvent !== null && this.#head !== null) {
+      this.write(this.#lastEvent, 0, this.#lastEvent.length)
+      return this.end()
+    }
     // The head tells clients not to repeat the call.
     this.release()
     this.flush()

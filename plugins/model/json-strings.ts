@@ -7,6 +7,8 @@ export type JsonString = {
   readonly start: number
   /** The offset of its closing quote. */
   readonly end: number
+  /** Identifies the object or list that contains it. */
+  readonly parent: object | undefined
 }
 
 /** Deeper values, and values below longer names, are skipped. */
@@ -72,7 +74,13 @@ export class JsonStrings {
       if (this.#isInString || piece[at] !== QUOTE) continue
       if (this.#expectsName) this.#enterMember()
       else if (this.#place !== null && this.#text !== '')
-        visit({ path: this.#place.path, text: this.#text, start, end: at })
+        visit({
+          path: this.#place.path,
+          text: this.#text,
+          start,
+          end: at,
+          parent: this.#levels.at(-1),
+        })
     }
   }
 

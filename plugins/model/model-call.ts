@@ -4,7 +4,7 @@ import { isLimitedBy, reserveCharge } from 'raftway/plugin'
 import {
   HttpHeaders,
   NO_HEADERS,
-  type PluginServices,
+  type PluginHost,
   type ReadonlyHeaders,
   type Reply,
   type RequestContext,
@@ -45,23 +45,13 @@ export type CallSettings = {
   readonly prices: ReadonlyMap<string, Price>
   readonly teamLabel: string
   readonly expectedOutput: ExpectedOutput
-  readonly services: PluginServices
+  readonly services: PluginHost<typeof plugin>
 }
 
 const NO_ENDPOINT = ownError('NOT_FOUND.model-call')
-const NO_MODEL: ModelRefusal = { ...ownError('NOT_FOUND.model'), openaiCode: 'model_not_found' }
-const NO_OTHER_MODEL: ModelRefusal = {
-  ...ownError('NOT_FOUND.model-others'),
-  openaiCode: 'model_not_found',
-}
-const NO_PROMPT: ModelRefusal = {
-  ...ownError('NOT_FOUND.model-prompt'),
-  openaiCode: 'model_not_found',
-}
 const FOREIGN_STATE = ownError('BAD_REQUEST.model-state')
-const NO_WEBSOCKET = ownError('BAD_REQUEST.model-websocket')
 const NO_GRPC = ownError('BAD_REQUEST.model-grpc')
-const NO_IMAGES = ownError('ACCESS_DENIED.model-images')
+const NO_IMAGES = 'the cost of generated images cannot be counted: omit the tool image_generation'
 const NO_BODY = Buffer.alloc(0)
 const KEY_REFUSED = ownError('UPSTREAM_BAD_RESPONSE.provider-key')
 const NO_EVENTS = ownError('UPSTREAM_BAD_RESPONSE.no-events')
@@ -129,8 +119,9 @@ export class ModelCall implements CalledModel {
     this.#body = body
     // Clients must not fill records and counters with names that no provider serves.
     if (this.#choicesFor(body.model).length === 0)
-      this.#refusal = body.isStoredPrompt ? NO_PROMPT : NO_MODEL
-    else if (this.#choicesForAll(body.model).length === 0) this.#refusal = NO_OTHER_MODEL
+      this.#refusal = notServed(body.isStoredPrompt ? 'model-prompt' : 'model', body.model)
+    else if (this.#choicesForAll(body.model).length === 0)
+      this.#refusal = notServed('model-others', body.otherModels.join(', '))
     else {
       this.#nameModels(body)
       this.#reserve(body)
@@ -176,10 +167,7 @@ export class ModelCall implements CalledModel {
   start(): Reply | undefined {
     const context = this.#context
     const { choices } = this.#settings.providers
-    if (this.endpoint === null)
-      return context.exchange.wantsUpgrade && context.exchange.path.endsWith('/responses')
-        ? NO_WEBSOCKET
-        : NO_ENDPOINT
+    if (this.endpoint === null) return NO_ENDPOINT
     // The gateway would end the call at the client's deadline, or drop its response, before it has seen the usage.
     if (context.isGrpc) return NO_GRPC
     if (this.#refusal !== null) return this.#refusal
@@ -187,7 +175,7 @@ export class ModelCall implements CalledModel {
       const names = [...choices.keys()].filter((name) => this.#choicesFor(name).length > 0)
       const { model } = this.endpoint
       if (model === undefined) return modelList(names, this.#format)
-      return names.includes(model) ? modelEntry(model, this.#format) : NO_MODEL
+      return names.includes(model) ? modelEntry(model, this.#format) : notServed('model', model)
     }
     context.outgoing.upgrade = null
     this.#prepared = {
@@ -209,8 +197,12 @@ export class ModelCall implements CalledModel {
     const body = this.#body
     const type = this.endpoint?.type
     if (body === null || type === 'free' || !isLimitedBy(this.#context, 'cost')) return null
+    const refuse = (problem: string): Reply => ({
+      ...this.#settings.services.refuse('PRICE_MISSING'),
+      message: `a budget applies to this call, and ${problem}`,
+    })
     const tools = body.listToolTypes()
-    if (tools.includes('image_generation')) return NO_IMAGES
+    if (tools.includes('image_generation')) return refuse(NO_IMAGES)
     const maySearch = body.searchesWeb || tools.some((tool) => tool.startsWith('web_search'))
     const use = { ...body.tiers, maySearch, hasOutput: type !== 'embeddings' }
     const name = this.#choices
@@ -220,7 +212,9 @@ export class ModelCall implements CalledModel {
       ?.slice(0, MODEL_NAME_CHARS_MAX)
     if (name === undefined) return null
     this.#context.record({ missingPrice: name })
-    return ownError('ACCESS_DENIED.model-price', { name })
+    return refuse(
+      `"${name}" has no price: call without it, or ask the operator to add it to the prices`,
+    )
   }
 
   /** Addresses the request to the next provider, and returns its upstream. Null: none is left. */
@@ -448,6 +442,11 @@ export class ModelCall implements CalledModel {
     )
     context.outgoing.bodyLength = context.outgoing.body.length
   }
+}
+
+function notServed(what: 'model' | 'model-others' | 'model-prompt', names: string): ModelRefusal {
+  const name = names.slice(0, MODEL_NAME_CHARS_MAX).replaceAll(/[^ -~]/g, '?')
+  return { ...ownError(`NOT_FOUND.${what}`, { name }), openaiCode: 'model_not_found' }
 }
 
 function buildCandidate(choice: Choice, routeKey: string | null): Candidate {

@@ -69,7 +69,8 @@ function classifyValue(key: string, parent: ValueRole): ValueRole {
   return parent === 'name' ? 'entry' : 'option'
 }
 
-function endOfString(text: string, start: number): number {
+/** Returns the offset of the quote that closes the JSON string at `start`. */
+export function endOfString(text: string, start: number): number {
   let at = start + 1
   while (at < text.length && text[at] !== '"') at += text[at] === '\\' ? 2 : 1
   return at

@@ -2,12 +2,13 @@ import {
   HttpHeaders,
   NO_HEADERS,
   reply,
+  type Exchange,
   type HeadersInput,
   type ReadonlyHeaders,
   type Reply,
 } from 'raftway/plugin'
 import { ERROR_CODES, type ErrorCode } from 'raftway/util'
-import type { Format } from './endpoints.ts'
+import { detectFormat, type Format } from './endpoints.ts'
 
 /** Stops the retries of OpenAI's and Anthropic's clients. */
 export const NO_RETRY = { 'X-Should-Retry': 'false' }
@@ -16,6 +17,7 @@ const JSON_TYPE: ReadonlyHeaders = new HttpHeaders({ 'Content-Type': 'applicatio
 /** Anthropic's types of errors by status. */
 const TYPES: Readonly<Record<number, string>> = {
   401: 'authentication_error',
+  402: 'billing_error',
   403: 'permission_error',
   404: 'not_found_error',
   413: 'request_too_large',
@@ -35,17 +37,31 @@ const CODES: Readonly<Partial<Record<ErrorCode, string>>> = {
 export type ModelRefusal = Reply & { readonly openaiCode?: string }
 
 /** Formats a gateway error as a provider would. */
-export function providerError(reply: ModelRefusal, format: Format, requestId: string): Reply {
-  const { code, message = '', status } = reply
+export function providerError(reply: ModelRefusal, exchange: Exchange, requestId: string): Reply {
+  const { code, message = '' } = reply
+  const format = detectFormat(exchange)
+  const id = { 'Request-Id': format === 'anthropic' && requestId !== '' ? requestId : null }
+  const headers = JSON_TYPE.concat(reply.headers.omit(['content-type']), id, retryAdvice(reply))
+  const isFinal = headers.get('x-should-retry') === 'false'
+  const status = isFinal ? finalStatus(reply, exchange.header('user-agent')) : reply.status
   const type = TYPES[status] ?? (status < 500 ? 'invalid_request_error' : 'api_error')
   const known = reply.openaiCode ?? (code === null ? null : CODES[code])
   const error =
     format === 'anthropic'
       ? { type: 'error', error: { type, message }, request_id: requestId }
       : { error: { message, type, param: null, code: known ?? code } }
-  const id = { 'Request-Id': format === 'anthropic' && requestId !== '' ? requestId : null }
-  const headers = JSON_TYPE.concat(reply.headers.omit(['content-type']), id, retryAdvice(reply))
-  return { ...reply, headers, body: Buffer.from(`${JSON.stringify(error)}\n`) }
+  return { ...reply, status, headers, body: Buffer.from(`${JSON.stringify(error)}\n`) }
+}
+
+/**
+ * Returns the status at which a client stops after a final error. Codex 0.177 would repeat the call up to 30 times. Claude Code 2.1 would
+ * silently change to an older model: see findings/claude-code-fallback.sh.
+ */
+function finalStatus({ code, status }: Reply, userAgent = ''): number {
+  if (userAgent.startsWith('claude-cli/') && (status === 403 || status === 404)) return 402
+  // After 401, Codex may renew its token.
+  const isUnderstood = status === 426 || status === 429 || code?.startsWith('TOKEN_') === true
+  return /^codex/i.test(userAgent) && !isUnderstood ? 400 : status
 }
 
 /** Clients retry 408, 409, 429 and 5xx. With Retry-After, the limit has already indicated whether waiting helps. */

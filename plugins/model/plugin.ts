@@ -6,7 +6,19 @@ export default definePlugin({
   group: 'AI',
   summary:
     'Serves model APIs in the formats of OpenAI and Anthropic: counts tokens, adds the provider’s key, and fails over.',
-  codes: ['ACCESS_DENIED', 'BAD_REQUEST', 'NOT_FOUND', 'PLUGIN_UNUSABLE', 'UPSTREAM_BAD_RESPONSE'],
+  codes: ['BAD_REQUEST', 'NOT_FOUND', 'PLUGIN_UNUSABLE', 'UPSTREAM_BAD_RESPONSE'],
+  errors: {
+    PRICE_MISSING: {
+      status: 402,
+      message: 'a budget applies to this call, and its cost cannot be counted',
+    },
+    // After 426, Codex changes to POST at once.
+    WEBSOCKET_UNSUPPORTED: {
+      status: 426,
+      message:
+        'the WebSocket mode is not supported, because its tokens cannot be counted: send POST requests with "stream": true',
+    },
+  },
   stage: 'processing',
   load: {
     options: () => import('./options.ts'),

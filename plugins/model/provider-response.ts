@@ -37,6 +37,10 @@ const REASON_CHARS_MAX = 200
 
 const OURS = { status: 502, type: 'api_error', code: 'UPSTREAM_BAD_RESPONSE', param: null }
 const NO_OUTPUT: ProviderError = { ...OURS, message: 'the stream ended before any output' }
+/** After a cut connection, LangChain4j 1.24 delivers half of a chat response as complete. The first line feed ends an open event. */
+const BROKEN_EVENT = Buffer.from(
+  `\ndata: ${errorJson({ ...OURS, message: 'the stream ended before it was complete' })}\n\n`,
+)
 const KEY_REFUSED: ProviderError = {
   ...OURS,
   message: ownError('UPSTREAM_BAD_RESPONSE.provider-key').message ?? '',
@@ -62,7 +66,8 @@ export class ProviderResponse {
     this.#context = context
     this.#hasOurKey = accepted.hasOurKey
     this.isStream = isStream
-    this.held = new HeldResponse(isStream ? 'stream' : 'json', services)
+    const lastEvent = isStream && type === 'chat' && coding === null ? BROKEN_EVENT : null
+    this.held = new HeldResponse(isStream ? 'stream' : 'json', lastEvent, services)
     const onError = (error: ProviderError): ProviderError => this.#onError(error)
     const plain = isStream
       ? streamReader({

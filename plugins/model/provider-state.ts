@@ -47,6 +47,9 @@ const OWN_ID = /^(?:\.message)?\.id$/
 /** Frameworks copy the id of an item into other members, such as `call_id`. */
 const ANY_ID = /[._]id$/
 
+/** The role or type of an item that the client wrote. It has its own content, so any provider accepts its id, which Codex makes up. */
+const CLIENTS_ITEM = /^(?:user|developer|system|additional_tools|\w+_output)$/
+
 const isSkipped = (path: string): boolean => OWN_DATA.test(path)
 
 /** Returns the tag of an account. It has only characters that ids already contain. */
@@ -59,28 +62,41 @@ export function readState(bytes: Buffer): CallState {
   const tags = new Set<string>()
   const pieces: Buffer[] = []
   let hasUntagged = false
+  /** The current item of `input`. */
+  let item = { parent: {} as unknown, hasUntaggedId: false, isClients: false }
+  const isItemState = (): boolean => item.hasUntaggedId && !item.isClients
   let copied = 0
   const isStateAt = memoized((path) => OF_CALLS.test(path) || RESOURCES.test(path))
   const isIdAt = memoized((path) => ANY_ID.test(path))
-  new JsonStrings({ isSkipped, isByLine: false }).write(bytes, ({ path, start, end }) => {
-    const isState = isStateAt(path)
-    if (tags.size > 1 || pieces.length > 2 * MODEL_TAGS_MAX || (!isState && !isIdAt(path))) return
-    const hasMark = end - start >= TAG_CHARS && bytes[end - TAG_CHARS] === UNDERSCORE
-    const tag = hasMark ? bytes.toString('latin1', end - TAG_CHARS, end) : ''
-    if (!TAG.test(tag)) {
-      hasUntagged ||= isState
-      return
-    }
-    if (isState) tags.add(tag)
-    // Clients join the pieces of a streamed signature, and each piece has the tag.
-    const bare = bytes.toString('latin1', start, end).replaceAll(tag, '')
-    // An escape such as `\_rw…` is not JSON. Without the tag, it would swallow the closing quote.
-    if (bytes.subarray(start, end).includes(`\\${tag}`)) return
-    pieces.push(bytes.subarray(copied, start), Buffer.from(bare, 'latin1'))
-    copied = end
-  })
+  new JsonStrings({ isSkipped, isByLine: false }).write(
+    bytes,
+    ({ parent, path, start, end, text }) => {
+      const isKind = path === '.input.role' || path === '.input.type'
+      if ((isKind || path === '.input.id') && parent !== item.parent) {
+        hasUntagged ||= isItemState()
+        item = { parent, hasUntaggedId: false, isClients: false }
+      }
+      item.isClients ||= isKind && CLIENTS_ITEM.test(text)
+      const isState = isStateAt(path)
+      if (tags.size > 1 || pieces.length > 2 * MODEL_TAGS_MAX || (!isState && !isIdAt(path))) return
+      const hasMark = end - start >= TAG_CHARS && bytes[end - TAG_CHARS] === UNDERSCORE
+      const tag = hasMark ? bytes.toString('latin1', end - TAG_CHARS, end) : ''
+      if (!TAG.test(tag)) {
+        if (path === '.input.id') item.hasUntaggedId = true
+        else hasUntagged ||= isState
+        return
+      }
+      if (isState) tags.add(tag)
+      // Clients join the pieces of a streamed signature, and each piece has the tag.
+      const bare = bytes.toString('latin1', start, end).replaceAll(tag, '')
+      // An escape such as `\_rw…` is not JSON. Without the tag, it would swallow the closing quote.
+      if (bytes.subarray(start, end).includes(`\\${tag}`)) return
+      pieces.push(bytes.subarray(copied, start), Buffer.from(bare, 'latin1'))
+      copied = end
+    },
+  )
   const body = copied === 0 ? bytes : Buffer.concat([...pieces, bytes.subarray(copied)])
-  return { tags, hasUntagged, body }
+  return { tags, hasUntagged: hasUntagged || isItemState(), body }
 }
 
 /**

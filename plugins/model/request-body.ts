@@ -2,7 +2,13 @@ import { foldCase } from 'raftway/http'
 import type { Reply } from 'raftway/plugin'
 import { MODEL_NAME_CHARS_MAX } from 'raftway/counters'
 import { ownError } from './error-messages.ts'
-import { findModels, mayNameModels, OTHER_MODELS_MAX, type NamedModel } from './other-models.ts'
+import {
+  endOfString,
+  findModels,
+  mayNameModels,
+  OTHER_MODELS_MAX,
+  type NamedModel,
+} from './other-models.ts'
 import type { Endpoint } from './endpoints.ts'
 import type { Provider } from './providers.ts'
 import { JsonMembers, memberOf, parseJson, type Member } from './json-members.ts'
@@ -18,7 +24,7 @@ export type CallBody = {
   readonly tiers: Pick<Usage, 'serviceTier' | 'speed'>
   /** The models that it names elsewhere, such as fallbacks and the models of tools. */
   readonly otherModels: readonly string[]
-  /** Parses its tools, and returns their types. */
+  /** Returns the types of its tools, including those that items of the conversation declare. */
   readonly listToolTypes: () => readonly string[]
   /** It has `web_search_options` of Chat Completions, whose usage does not report the search. */
   readonly searchesWeb: boolean
@@ -53,6 +59,10 @@ const OUTPUT_LIMITS: Partial<Record<Endpoint['type'], readonly string[]>> = {
 }
 /** Outputs of one call for which tokens are reserved. It is the highest `n` of OpenAI. */
 const CHOICES_MAX = 128
+
+/** Members whose entries are tools, or may have `tools`, as `additional_tools` and namespaces do. */
+const TOOL_HOLDERS: ReadonlySet<unknown> = new Set(['tools', 'input', 'messages'])
+const TOOL_DEPTH_MAX = 8
 
 const NO_OBJECT = ownError('BAD_REQUEST.model-body')
 const NO_MODEL = ownError('BAD_REQUEST.model-name')
@@ -104,7 +114,7 @@ export function readBody(
     isStoredPrompt,
     tiers: { serviceTier: tierIn('service_tier'), speed: tierIn('speed') },
     otherModels: others.map(({ name }) => name),
-    listToolTypes: () => listToolTypes(bytes, scanned.found),
+    listToolTypes: () => listToolTypes(bytes),
     searchesWeb: scanned.found.some(
       ({ name, value }) => foldCase(name) === 'web_search_options' && value !== null,
     ),
@@ -173,12 +183,36 @@ function otherModelsIn(bytes: Buffer, members: readonly Member[]): readonly Name
   return all
 }
 
-function listToolTypes(bytes: Buffer, members: readonly Member[]): readonly string[] {
-  return members
-    .filter(({ name }) => foldCase(name) === 'tools')
-    .flatMap(({ from, to }) => parseJson(bytes.toString('utf8', from, to)))
-    .map((tool) => memberOf(tool, 'type'))
-    .filter((type) => typeof type === 'string')
+/** Reads the bytes, so it also finds duplicate members, and builds nothing of a long conversation. */
+function listToolTypes(bytes: Buffer): readonly string[] {
+  const text = bytes.toString('latin1')
+  const types = new Set<string>()
+  /** The current member of each open object. Lists do not matter. */
+  const names: string[] = []
+  let [depth, from, to] = [0, 0, 0]
+  const lastString = (): string => String(parseJson(bytes.toString('utf8', from, to + 1)))
+  let isType = false
+  for (let at = 0; at < text.length; at++) {
+    const character = text[at]
+    if (character === '{') depth += 1
+    else if (character === '}') depth -= 1
+    else if (character === '"') {
+      from = at
+      at = to = endOfString(text, at)
+      if (isType) types.add(lastString())
+      isType = false
+    } else if (character === ':' && to > from && depth > 0 && depth <= TOOL_DEPTH_MAX) {
+      names[depth - 1] = foldCase(lastString())
+      // Malformed JSON must not make it parse a string twice.
+      from = to
+      isType =
+        names[depth - 1] === 'type' &&
+        names[depth - 2] === 'tools' &&
+        names.slice(1, depth - 1).every((name) => name === 'tools') &&
+        TOOL_HOLDERS.has(names[0])
+    }
+  }
+  return [...types]
 }
 
 /** Python servers treat `"stream": 1` as true. */

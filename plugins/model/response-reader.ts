@@ -136,7 +136,8 @@ export function streamReader(
     },
     end(pass): Reply | undefined {
       rest ??= events.finish()
-      if (rest.length > 0) pass(rest, 0, rest.length)
+      // Half a line would hide the error that follows it.
+      if (rest.length > 0 && events.isComplete) pass(rest, 0, rest.length)
       return events.isComplete || options.onIncomplete() ? undefined : BROKEN
     },
     reading() {

@@ -1,6 +1,5 @@
 import { HttpHeaders, RequestState, type Setup, type WholeBody } from 'raftway/plugin'
 import { ACCOUNT_HEADERS, dropOverrides, dropUnknownHeaders } from './client-head.ts'
-import { detectFormat } from './endpoints.ts'
 import { ModelCall, type CallSettings } from './model-call.ts'
 import { providerError } from './own-responses.ts'
 import { compileProviders, usesCallersAccount } from './providers.ts'
@@ -40,7 +39,12 @@ export const setup: Setup<typeof plugin> = (options, host) => {
     request(context) {
       const call = CALLS.set(context, new ModelCall(context, settings))
       context.access.model = call
-      if (call.endpoint === null) return undefined
+      const { path, wantsUpgrade } = context.exchange
+      // Before limits, so that the attempt uses up none.
+      if (call.endpoint === null)
+        return wantsUpgrade && path.endsWith('/responses')
+          ? host.refuse('WEBSOCKET_UNSUPPORTED')
+          : undefined
       dropUnknownHeaders(context, listed)
       dropOverrides(context)
       // The provider must read the body as the gateway does, and the gateway reads the response.
@@ -63,8 +67,7 @@ export const setup: Setup<typeof plugin> = (options, host) => {
     responseBody: (context) => CALLS.get(context)?.response?.reader ?? null,
     responseWriter: (context, _owner, out) =>
       CALLS.get(context)?.response?.held.writeTo(out) ?? out,
-    ownError: ({ exchange, requestId }, reply) =>
-      providerError(reply, detectFormat(exchange), requestId ?? ''),
+    ownError: ({ exchange, requestId }, reply) => providerError(reply, exchange, requestId ?? ''),
     done: (context) => CALLS.get(context)?.settle(),
   }
 }

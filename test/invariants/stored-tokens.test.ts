@@ -50,7 +50,7 @@ test('gateways count the cost of calls exactly in a Redis', needs('redis-server'
     { 'rate-limit': { limits, headers: 'x-ratelimit' }, model },
     { limitStore },
   )
-  expect(await statuses(bench, ['ann', 'ann huge', 'ann'])).toBe('200 403 200')
+  expect(await statuses(bench, ['ann', 'ann huge', 'ann'])).toBe('200 402 200')
   const { headers } = await bench.post('/v1/messages', { model: 'small' })
   expect(headers.get('x-ratelimit-remaining')).toBe('8999999.99996')
 })

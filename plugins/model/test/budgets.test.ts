@@ -120,12 +120,26 @@ describe.each<readonly [string, (fields: Fields, enforce?: false) => PluginSet]>
     ['small tiers.priority', { model: 'small', service_tier: 'priority' }],
     ['small webSearch', { model: 'small', tools: [{ type: 'web_search_preview' }] }],
     ['small webSearch', { model: 'small', web_search_options: {} }],
+    [
+      'small webSearch',
+      { model: 'small', input: [{ type: 'additional_tools', tools: [{ type: 'web_search' }] }] },
+    ],
+    [
+      'image_generation',
+      {
+        model: 'small',
+        input: [
+          { content: [{ text: '}' }] },
+          { Tools: [{ parameters: {} }, { tools: [{ type: 'image_generation' }] }] },
+        ],
+      },
+    ],
     ['image_generation', { model: 'small', tools: [{ type: 'image_generation' }] }],
   ])('refuses a call without a price for %s', async (missing, body) => {
     const bench = await modelBench({ ...budget({ limit: 200 }), model: { prices } })
     const response = await bench.post('/v1/responses', body)
     expect([response.status, await response.text()]).toEqual([
-      403,
+      402,
       expect.stringContaining(missing),
     ])
     expect(bench.first.calls).toEqual([])
@@ -137,7 +151,7 @@ describe.each<readonly [string, (fields: Fields, enforce?: false) => PluginSet]>
       safe: [{ model: 'small' }, { model: 'large' }],
     }
     const bench = await modelBench({ ...budget({ limit: 200 }), model: { prices, models } })
-    expect(await statuses(bench, ['ann open', 'ann safe'])).toBe('403 200')
+    expect(await statuses(bench, ['ann open', 'ann safe'])).toBe('402 200')
     expect(await bench.records(2)).toMatchObject([{ missingPrice: 'huge' }, { cost: 0.000_02 }])
   })
 
@@ -263,5 +277,5 @@ test.each([
     await response.text()
     seen.push(response.status)
   }
-  expect([seen, first.calls.length]).toEqual([[403, 200, 429], 1])
+  expect([seen, first.calls.length]).toEqual([[402, 200, 429], 1])
 })

@@ -100,7 +100,7 @@ describe.each(ALL_CALLS)('%s', (name, ask) => {
   })
 })
 
-describe.each(STREAMED)('%s', (_name, ask) => {
+describe.each(STREAMED)('%s', (name, ask) => {
   test('JSON instead of events is an error, not an empty response', async () => {
     const bench = await modelBench({})
     bench.first.respond = (response) => respondWell(response, answerTo(CHAT, {}))
@@ -127,7 +127,9 @@ describe.each(STREAMED)('%s', (_name, ask) => {
   ])('a stream that %s fails in the client too, and is counted', async (_how, respond) => {
     const bench = await modelBench({})
     bench.first.respond = respond
-    await expect(ask(bench.worker)).rejects.toThrow(/terminated|Connection error/)
+    await expect(ask(bench.worker)).rejects.toThrow(
+      name.includes('Chat') ? /ended before it was complete/ : /terminated|Connection error/,
+    )
     const [record] = await bench.records(1)
     expect(record?.code).toMatch(/^UPSTREAM_/)
     expect(record?.outputTokens).toBe(3)
@@ -247,5 +249,43 @@ test('the WebSocket mode of Responses is refused with the alternative', async ()
     get(`${worker.url}/v1/responses`, { headers, agent: false }),
     'response',
   )) as [IncomingMessage]
+  expect(response.statusCode).toBe(426)
   expect(await readText(response)).toMatch(/WebSocket mode is not supported.*POST/)
+})
+
+test('the headers of Codex reach the provider', async () => {
+  const bench = await modelBench({})
+  const names = [
+    'x-openai-internal-codex-responses-lite',
+    'session-id',
+    'thread-id',
+    'originator',
+    'x-codex-turn-state',
+  ]
+  const headers = Object.fromEntries(names.map((name) => [name, 'a']))
+  await bench.post('/v1/responses', { model: 'small' }, headers)
+  expect(bench.first.calls[0]?.headers).toMatchObject(headers)
+})
+
+test.each([
+  ['OpenAI/JS', 404],
+  ['codex_exec/0.177.3', 400],
+  ['claude-cli/2.1.358', 402],
+])('%s gets %i with the name of a model that is not served', async (agent, status) => {
+  const bench = await modelBench({ model: { models: { small: [{ model: 'small' }] } } })
+  const response = await bench.post('/v1/responses', { model: 'luna' }, { 'User-Agent': agent })
+  expect([response.status, await response.text()]).toEqual([
+    status,
+    expect.stringContaining('luna'),
+  ])
+  expect(await bench.records(1)).toMatchObject([
+    { model: null, reason: expect.stringContaining('luna') },
+  ])
+})
+
+test('a failure counts as one, although Codex gets 400 for it', async () => {
+  const bench = await modelBench({ model: { key: { secret: 'first' } } })
+  bench.first.respond = (response) => response.writeHead(401).end()
+  await bench.post('/v1/responses', { model: 'small' }, { 'User-Agent': 'codex_exec/0.177.3' })
+  expect(await bench.records(1)).toMatchObject([{ status: 400, outcome: 'failed' }])
 })

@@ -85,7 +85,7 @@ test('no other provider gets a call that the first one rejected as invalid, or h
     response.write(pieces.slice(0, 2).join(''), () => response.destroy())
   }
   await expect(Array.fromAsync(STREAMS['OpenAI Chat'](bench.worker))).rejects.toThrow(
-    /terminated|Connection error/,
+    /ended before it was complete/,
   )
   expect(bench.second.calls).toEqual([])
 })

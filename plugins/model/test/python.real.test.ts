@@ -76,7 +76,9 @@ describe.each(STREAMS)('%s', (call) => {
     expect(bench.first.calls).toHaveLength(1)
     bench.first.respond = stopsEarly((response) => response.end())
     expect(await ask(call, bench)).toMatchObject({
-      error: expect.stringMatching(/Connection|Protocol|Read/),
+      error: expect.stringMatching(
+        call.includes('chat') ? /^APIError$/ : /Connection|Protocol|Read/,
+      ),
     })
   })
 

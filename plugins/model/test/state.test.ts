@@ -207,3 +207,18 @@ test('the real clients continue a streamed conversation, also a compressed one',
     { messages: [{ content: [{ signature: 'signed' }] }] },
   ])
 })
+
+test.each([
+  [
+    '{"id":"m","content":[{"type":"input_text"}],"role":"user"},{"role":"developer","id":"n"}',
+    '200 ab',
+  ],
+  ['{"type":"additional_tools","id":"t"},{"id":"o","type":"function_call_output"}', '200 ab'],
+  ['{"role":"user"},{"id":"m"},{"role":"user"}', '503 a'],
+  ['{"id":"m","role":"user"},{"type":"reasoning","id":"r"}', '503 a'],
+  ['{"id":"m","role":"user","content":[{"file_id":"f"}]}', '503 a'],
+])('the id of an item that the client wrote is not state: %s', async (items, expected) => {
+  const bench = await modelBench({ model: MODEL })
+  bench.first.respond = failWith(503)
+  expect(await send(bench, 'responses', `"input":[${items}]`)).toBe(expected)
+})

@@ -204,8 +204,10 @@ for _, c in ipairs(counters) do
       redis.call('SET', c.key, struct.pack('<ddd', c.a, c.b, c.c), 'PX', max(1, ceil(expires - now)))
     end
   end
-  answer[#answer + 1] = max(0, c.rule.left(c) + (change == 'count' and c.lease == 'reserved' and c.cost or 0))
-  answer[#answer + 1] = c.rule.reset(c)
+  local left = max(0, c.rule.left(c) + (change == 'count' and c.lease == 'reserved' and c.cost or 0))
+  c.cost = 1
+  answer[#answer + 1] = left
+  answer[#answer + 1] = left == 0 and c.limit > 0 and not c.rule.isSet and c.rule.wait(c) or c.rule.reset(c)
 end
 return answer
 `)

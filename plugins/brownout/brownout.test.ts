@@ -39,3 +39,12 @@ test('a period must end after it starts', () => {
   ])
   expect(schema.safeParse({ periods: [] }).success).toBe(false)
 })
+
+test('Retry-After can be omitted', async () => {
+  await using gateway = await testPlugin(brownout, {
+    periods: [{ from: at(0), until: at(20) }],
+    retryAfter: false,
+  })
+  const { status, head } = await gateway.get()
+  expect([status, head.includes('Retry-After')]).toEqual([410, false])
+})

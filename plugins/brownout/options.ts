@@ -30,6 +30,12 @@ export const schema = z.strictObject({
     .describe(
       'When requests are refused with 410 SCHEDULED_BROWNOUT. If several overlap, the first applies.',
     ),
+  retryAfter: z
+    .boolean()
+    .optional()
+    .describe(
+      'false: omits Retry-After, for clients that would silently wait for the end. Default true.',
+    ),
 })
 
 /** Options for the reference page and the console. */

@@ -18,7 +18,7 @@ export const setup: Setup<typeof plugin> = (options, host) => ({
 
 /** Refuses all requests during a period: 410 SCHEDULED_BROWNOUT, with `Cache-Control: no-store`. */
 function brownout(
-  { periods }: BrownoutOptions,
+  { periods, retryAfter = true }: BrownoutOptions,
   { epochMs }: Pick<PluginServices, 'epochMs'>,
 ): Check {
   const compiled = periods.map(({ from, until, message }) => {
@@ -32,6 +32,8 @@ function brownout(
   return () => {
     const nowMs = epochMs()
     const found = compiled.find(({ fromMs, untilMs }) => fromMs <= nowMs && nowMs < untilMs)
-    return found === undefined ? undefined : withRetryAfter(found.reply, found.untilMs - nowMs)
+    return found === undefined || !retryAfter
+      ? found?.reply
+      : withRetryAfter(found.reply, found.untilMs - nowMs)
   }
 }

@@ -139,7 +139,8 @@ export function remaining(
 }
 
 /**
- * Milliseconds until the window ends or the bucket is full. 0 for concurrency. Call it right after `waitMs` or `count`.
+ * Milliseconds until the window ends or the bucket is full. If nothing is left: until a request passes. 0 for concurrency.
+ * Call it right after `waitMs` or `count`.
  */
 export function resetMs(
   rule: CounterRule,
@@ -149,6 +150,8 @@ export function resetMs(
 ): number {
   const { algorithm, limit, windowMs } = rule
   if (algorithm === 'concurrency') return 0
+  if (limit > 0 && remaining(rule, counter, at, nowMs) === 0)
+    return waitMs({ rule, cost: 1 }, counter, at, nowMs)
   if (algorithm !== 'token-bucket') return windowMs - elapsedMs(counter, at, windowMs, nowMs)
   return limit === 0 ? windowMs : (get(counter, at + A) * windowMs) / limit
 }

@@ -26,20 +26,19 @@ const MEDIA: readonly Media[] = [
 ]
 
 /**
- * Chooses the format of an error: by the extension of the path, else by the first `?format=`, else by Accept, else JSON.
+ * Chooses the format of an error: by the extension of the path, else by the first `?format=`, else by Accept, else JSON. A client that
+ * accepts only JSON always gets it.
  */
 export function negotiateFormat(
   path: string,
   query: string,
   accept: string | undefined,
 ): ChosenFormat {
-  const byPath = named(pathExtension(path))
-  if (byPath !== undefined) return { ...byPath, isNegotiated: false }
-  if (query.includes('format')) {
-    const [format] = queryValues(query, 'format')
-    const byQuery = format === undefined ? undefined : named(format)
-    if (byQuery !== undefined) return { ...byQuery, isNegotiated: false }
-  }
+  const byUrl =
+    named(pathExtension(path)) ??
+    named(query.includes('format') ? (queryValues(query, 'format')[0] ?? '') : '')
+  if (byUrl === JSON_FORMAT) return fixedFormat('json')
+  if (byUrl !== undefined) return acceptsOnlyJson(accept) ? USUAL : { ...byUrl, isNegotiated: true }
   if (accept === undefined || accept === '*/*') return USUAL
   return { ...(accepted(accept) ?? JSON_FORMAT), isNegotiated: true }
 }
@@ -47,6 +46,11 @@ export function negotiateFormat(
 /** Returns the format of an API whose errors all have the same one. */
 export function fixedFormat(format: ErrorFormat): ChosenFormat {
   return { ...(named(format) ?? JSON_FORMAT), isNegotiated: false }
+}
+
+function acceptsOnlyJson(accept = ''): boolean {
+  const ranges = listElements(accept).filter((item) => parseWeight(item.split(';')) > 0)
+  return ranges.length > 0 && ranges.every((item) => /^[^;]*[/+]json\s*(?:;|$)/i.test(item))
 }
 
 function named(format: string): Media | undefined {

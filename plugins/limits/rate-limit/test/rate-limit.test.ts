@@ -21,7 +21,7 @@ import rateLimit from '../plugin.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { RateLimitOptions } from '../options.ts'
 import { sendRaw } from '#test/gateway/support/raw-client.ts'
-import { startRawTarget } from '#test/gateway/support/target.ts'
+import { startRawTarget, startTarget } from '#test/gateway/support/target.ts'
 import { newSigner, token } from '#test/gateway/support/tokens.ts'
 import { until } from '#test/kit/until.ts'
 
@@ -453,7 +453,7 @@ test('a token bucket admits its burst, then what is refilled', async () => {
   gateway.nowMs += 1_000
   const { head } = await gateway.get(KEY)
   expect(fieldOf(head, 'RateLimit-Policy')).toBe('"a";q=3;w=1')
-  expect(fieldOf(head, 'RateLimit')).toBe('"a";r=0;t=3')
+  expect(fieldOf(head, 'RateLimit')).toBe('"a";r=0;t=1')
   expect((await gateway.get(KEY)).status).toBe(429)
 })
 
@@ -562,3 +562,20 @@ test.each([
     expect(await times(3, () => gateway.get('X-Api-Key: e'))).toEqual([200, 200, 200])
   },
 )
+
+test('X-RateLimit-Reset is omitted where clients would take it for Retry-After', async () => {
+  const target = await startTarget(({ url = '' }, response) => {
+    response
+      .writeHead(Number(url.slice(1, 4)), url.endsWith('wait') ? { 'Retry-After': 1 } : {})
+      .end()
+  })
+  const plugins = { 'rate-limit': { limits: [TEN_AN_HOUR], headers: 'both' as const } }
+  const { url } = await testGateway({
+    definitions: [api('a', '/', targets(target.url), { plugins })],
+  })
+  const seen = []
+  for (const path of ['413', '429', '503', '503-wait', '200'])
+    seen.push((await fetch(`${url}/${path}`)).headers.has('x-ratelimit-reset'))
+  await target.close()
+  expect(seen).toEqual([false, false, false, true, true])
+})

@@ -138,7 +138,7 @@ describe('a token bucket', () => {
     expect(counter.ask(5_099)).toBe(1)
     expect(counter.ask(5_100)).toBe(0)
     expect(counter.left(5_100)).toBe(0)
-    expect(resetMs(counter.rule, counter.numbers, 0, 5_100)).toBeCloseTo(300)
+    expect(resetMs(counter.rule, counter.numbers, 0, 5_100)).toBe(100)
   })
 
   test('is full again when its counter expires', () => {
@@ -181,3 +181,17 @@ test('a limit of 0 admits nothing', () => {
     expect(new Counter(algorithm, 0, 1_000, 0).ask(5_000)).toBe(Infinity)
   }
 })
+
+test.each(['sliding-window', 'fixed-window', 'token-bucket'] as const)(
+  '%s: a client that waits for the reset when nothing is left gets its limit, and no refusal',
+  (algorithm) => {
+    const counter = new Counter(algorithm, 20, 10_000)
+    let sent = 0
+    for (let nowMs = 100_000; nowMs < 180_000; sent++) {
+      expect(counter.ask(nowMs)).toBe(0)
+      if (counter.left(nowMs) === 0)
+        nowMs += Math.ceil(resetMs(counter.rule, counter.numbers, 0, nowMs) / 1_000) * 1_000
+    }
+    expect(sent).toBeGreaterThanOrEqual(150)
+  },
+)

@@ -57,7 +57,7 @@ describe('without templates of the API', () => {
     expect(await varies('/a', 'Accept: text/html')).toBe(true)
     expect(await varies('/a.pdf?format=pdf', 'Accept: image/png')).toBe(true)
     expect(await varies('/a.json', 'Accept: text/html')).toBe(false)
-    expect(await varies('/a?format=xml', 'Accept: text/html')).toBe(false)
+    expect(await varies('/a?format=xml', 'Accept: text/html')).toBe(true)
   })
 
   test('HEAD gets the length of the body, and no body', async () => {

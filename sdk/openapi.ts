@@ -1,13 +1,23 @@
 // @internal For built-in plugins. It may change in any release.
 // Reads OpenAPI documents, and finds the operation of a request.
 
-export {
-  basePath,
-  deref,
-  METHODS,
-  readOpenApi,
-  type OpenApi,
-  type Operation,
-} from './openapi/document.ts'
+export { basePath, readOpenApi, type OpenApi, type Operation } from './openapi/document.ts'
 export { findOperation, listAllowedMethods, type FoundOperation } from './openapi/find-operation.ts'
-export { compilePath, matchPath, type PathTemplate } from './openapi/path-template.ts'
+export {
+  canonicalPath,
+  listTemplates,
+  compilePath,
+  matchPath,
+  type PathTemplate,
+} from './openapi/path-template.ts'
+export { listMedia, listParameters, listPathOperations, METHODS } from './openapi/operation.ts'
+export {
+  deref,
+  findInheritedDiscriminator,
+  findSubtypes,
+  indexInheritance,
+  isReadOnly,
+  listSchemaParts,
+  schemaPointer,
+  type SubtypeUnion,
+} from './openapi/references.ts'

@@ -10,8 +10,7 @@ import {
   valueOfTexts,
 } from './json-schema/text-values.ts'
 import { deepTexts, stepsAfter } from './openapi/deep-object.ts'
-import { decodeText, splitValue } from './openapi/parameter-styles.ts'
-import { expectedShape, styleFor } from './openapi/parameters.ts'
+import { decodeText, expectedShape, splitValue, styleFor } from './openapi/parameter-styles.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
 
 /** One value of a form. */
@@ -43,9 +42,11 @@ export function formValue(
   const encodingOf = (name: string): FormEncoding => getOwnMember(encoding, name) ?? {}
   const groups = Map.groupBy(parts, ({ name }) => {
     const [outer = ''] = name.split('[', 1)
-    return encodingOf(outer).style === 'deepObject' && stepsAfter(outer, name) !== null
-      ? outer
-      : name
+    const isMember =
+      encodingOf(outer).style === 'deepObject'
+        ? stepsAfter(outer, name) !== null
+        : !isEscaped && isNestedField(schema, outer, name)
+    return isMember ? outer : name
   })
   // The members of a deep object are in its group, and a multipart value has no separators.
   const given = Array.from(
@@ -56,7 +57,7 @@ export function formValue(
   const members = [...groups].map(([name, group]) => {
     const property = findPropertySchema(schema, name)
     const { contentType, style, explode } = encodingOf(name)
-    if (style !== 'deepObject')
+    if (style !== 'deepObject' && group.every((part) => part.name === name))
       return [name, valueOfGroup(group, property, { contentType, style, explode, isEscaped }, run)]
     const pairs = group.map(({ name: key, raw }) => {
       const steps = stepsAfter(name, key) ?? []
@@ -68,6 +69,17 @@ export function formValue(
     return [name, valueOfTexts(property, texts ?? '', run)]
   })
   return Object.fromEntries(members)
+}
+
+/** Whether a field is a part of the object or list `outer`. oRPC's client writes `meta[n]` and `tags[0]` in multipart forms. */
+function isNestedField(schema: SchemaNode | null, outer: string, name: string): boolean {
+  if (!/^(?:\[[^[\]]*\]){1,32}$/.test(name.slice(outer.length))) return false
+  const property = findSubschema(schema, 'properties', outer)
+  return (
+    property !== null &&
+    expectedShape(property) !== 'text' &&
+    findSubschema(schema, 'properties', name) === null
+  )
 }
 
 type FormEncoding = {

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { isObject, sizeOfJson, type JsonObject } from 'raftway/content'
+import { asObject, isObject, sizeOfJson, type JsonObject } from 'raftway/content'
 import type { DocumentCheck, DocumentRules } from 'raftway/define'
 import { readOpenApi } from 'raftway/openapi'
 import type { Issue } from 'raftway/plugin'
@@ -50,9 +50,32 @@ export const schema = z
       .optional()
       .describe('JSON Schema of an object with the headers. Their names are case-insensitive.'),
     formats: z
+      .union([z.boolean(), z.record(z.string().max(64), z.boolean())])
+      .optional()
+      .describe(
+        'Check `format`, such as date-time, uri or int32. `{date-time: false}` turns off one format. Default true.',
+      ),
+    uncheckedTypes: z
+      .array(
+        z
+          .string()
+          .max(255)
+          .regex(
+            /^[a-z\d.+_-]+\/[a-z\d.+_-]+$/,
+            'must be a media type in lower case, such as application/xml',
+          ),
+      )
+      .max(32)
+      .optional()
+      .describe(
+        'Media types in `openapi` that cannot be checked, such as application/xml, and whose bodies pass instead of getting 415.',
+      ),
+    skipUnsupportedPatterns: z
       .boolean()
       .optional()
-      .describe('Check `format`, such as date-time, uri or int32. Default true.'),
+      .describe(
+        'Ignore each `pattern` in `openapi` that RE2 does not support, with a note, instead of rejecting the document. Default false.',
+      ),
     bodyBytesMax: z
       .int()
       .min(1)
@@ -96,7 +119,7 @@ export type ValidateOptions = z.infer<typeof schema>
 function createDocumentCheck(): DocumentCheck {
   const patterns = new PatternSet()
   let parts = 0
-  return function* ({ value, isSchema }, notes) {
+  return function* ({ value, isSchema, options }, notes) {
     if (parts > SCHEMA_PARTS_MAX) return []
     if (isSchema && isObject(value)) {
       const { lists, names } = sizeOfJson(Buffer.from(JSON.stringify(value)))
@@ -105,6 +128,8 @@ function createDocumentCheck(): DocumentCheck {
     }
     if (typeof value !== 'string') return []
     const read = yield* readOpenApi(value)
-    return read.ok ? yield* requestIssues(read.openApi, patterns, notes) : read.issues
+    return read.ok
+      ? yield* requestIssues(read.openApi, patterns, notes, asObject(options))
+      : read.issues
   }
 }

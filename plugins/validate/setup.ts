@@ -5,7 +5,7 @@ import {
   decompressOrError,
   workScale,
 } from 'raftway/content'
-import { normalHeaderName, parseMediaType } from 'raftway/http'
+import { isJsonType, normalHeaderName, parseMediaType } from 'raftway/http'
 import {
   errorReply,
   type Awaitable,
@@ -22,6 +22,7 @@ import { getOrCreate, Preparation, whenReady, yieldToEventLoop } from 'raftway/u
 import { ownError } from './error-messages.ts'
 import { PatternRunner, OutOfTime } from './json-schema/pattern-runner.ts'
 import { ValidationRun, SCHEMA_STEPS_MAX, TooMuchToCheck } from './json-schema/run.ts'
+import { withoutDeletions } from './json-schema/text-values.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
 import type { RequestParts } from './openapi/parameters.ts'
 import { bodyReaderFor, VALIDATED_BYTES_DEFAULT, type BodyReader } from './body-reader.ts'
@@ -53,6 +54,15 @@ const SLOW_BODY = limitReply('takes too long to validate. Raise bodyBytesMax to 
 const BODY_REQUIRED: readonly Issue[] = [{ path: 'body', message: 'is required' }]
 const ANY_MEDIA: BodyMedia = { schema: null, itemSchema: null, encoding: {} }
 const UNKNOWN_CODING = ownError('UNSUPPORTED_MEDIA_TYPE.coding')
+const CANNOT_CHECK = ownError('UNSUPPORTED_MEDIA_TYPE.unchecked')
+/** Of `{}` with white space. */
+const EMPTY_OBJECT_BYTES_MAX = 16
+/** Qdrant's client sends `{}` to operations without a body. */
+const EMPTY_OBJECT: BodyReader = {
+  bytesMax: VALIDATED_BYTES_DEFAULT,
+  read: (bytes) =>
+    /^\s*\{\s*\}\s*$/.test(bytes.toString()) ? { values: [{}] } : { fault: 'must be empty' },
+}
 
 /** Routes share the options of their API. */
 const RULES = new WeakMap<ValidateOptions, Preparation<FindRules>>()
@@ -60,14 +70,20 @@ const RULES = new WeakMap<ValidateOptions, Preparation<FindRules>>()
 export const setup: Setup<typeof plugin> = (options, host) => {
   const findRules = RULES.get(options) ?? new Preparation(() => compileRules(options))
   RULES.set(options, findRules)
-  const { bodyBytesMax, formats } = options
-  const place = { site: host, services: host, bodyBytesMax, checksFormats: formats !== false }
+  const { bodyBytesMax, formats = true, openapi, uncheckedTypes = [] } = options
+  const place = {
+    site: host,
+    services: host,
+    bodyBytesMax,
+    formats,
+    allowsLocalTime: openapi !== undefined,
+  }
   const limits = new Map<number, BodyLimit>()
   const expected = new WeakMap<RequestContext, ExpectedBody>()
   const checkHead = (context: RequestContext, rules: RequestRules): Reply | undefined => {
     const refusal = rules.parameters.length === 0 ? undefined : validateHead(context, rules, place)
     if (refusal !== undefined) return refusal
-    const body = bodyFor(context, rules.body)
+    const body = bodyFor(context, rules.body, uncheckedTypes)
     if (body === null || 'status' in body) return body ?? undefined
     expected.set(context, body)
     return undefined
@@ -112,7 +128,8 @@ function validateHead(
   place: RouteContext,
 ): Reply | undefined {
   const run = new ValidationRun([], REQUEST_ISSUES_MAX)
-  run.checksFormats = place.checksFormats
+  run.formats = place.formats
+  run.allowsLocalTime = place.allowsLocalTime
   run.isFromText = true
   const outcome = runCheck(run, () => checkParameters(context, rules, run))
   return typeof outcome === 'string' ? tooSlow(SLOW_PARAMETERS, place) : outcome
@@ -138,11 +155,15 @@ function checkParameters(
 }
 
 /** Decides from the head how to check the body. Null: it passes. */
-function bodyFor({ exchange }: RequestContext, rules: BodyRules): ExpectedBody | Reply | null {
+function bodyFor(
+  { exchange }: RequestContext,
+  rules: BodyRules,
+  uncheckedTypes: readonly string[],
+): ExpectedBody | Reply | null {
   const { isRequired, mediaFor } = rules
   if (mediaFor === null) return null
   if (exchange.bodyLength === 0) return isRequired ? invalidReply(BODY_REQUIRED) : null
-  const expected = expectedBody(exchange, rules)
+  const expected = expectedBody(exchange, rules, uncheckedTypes)
   if (expected === null || !('status' in expected) || exchange.bodyLength !== null) return expected
   // Only its end shows whether there is a body at all.
   const reader = { bytesMax: VALIDATED_BYTES_DEFAULT, read: () => ({ values: [null] }) as const }
@@ -152,13 +173,24 @@ function bodyFor({ exchange }: RequestContext, rules: BodyRules): ExpectedBody |
 function expectedBody(
   exchange: RequestContext['exchange'],
   { isRequired, mediaFor, types }: BodyRules,
+  uncheckedTypes: readonly string[],
 ): ExpectedBody | Reply | null {
-  if (types.length === 0) return invalidReply([{ path: 'body', message: 'must be empty' }])
   const type = parseMediaType(exchange.header('content-type') ?? '')
+  if (types.length === 0) {
+    return isJsonType(type?.type ?? '') && (exchange.bodyLength ?? 0) <= EMPTY_OBJECT_BYTES_MAX
+      ? { reader: EMPTY_OBJECT, refusal: null, media: ANY_MEDIA, coding: null, isRequired }
+      : invalidReply([{ path: 'body', message: 'must be empty' }])
+  }
   const media = type === null ? undefined : mediaFor?.(type.type)
-  const reader = type === null || media === undefined ? null : bodyReaderFor(type, media)
-  if (media === undefined || reader === null) {
+  if (type === null || media === undefined)
     return errorReply('UNSUPPORTED_MEDIA_TYPE', { types: types.join(', ') })
+  const reader = bodyReaderFor(type, media)
+  if (reader === null) {
+    // Another charset must not turn off the check of a type that has one.
+    const isExempt =
+      uncheckedTypes.includes(type.type) &&
+      bodyReaderFor({ ...type, parameters: new Map() }, media) === null
+    return isExempt ? null : CANNOT_CHECK
   }
   if (reader === 'passes') return null
   const coding = parseContentEncoding(exchange.header('content-encoding'))
@@ -169,7 +201,8 @@ function expectedBody(
 type RouteContext = {
   readonly site: PluginSite
   readonly services: PluginServices
-  readonly checksFormats: boolean
+  readonly formats: ValidationRun['formats']
+  readonly allowsLocalTime: boolean
   readonly bodyBytesMax: number | undefined
 }
 
@@ -222,7 +255,7 @@ function validateBody(
   { expected, place }: BodyCheck,
   matching: PatternRunner,
 ): Outcome {
-  const { reader, media } = expected
+  const { reader } = expected
   const scale = workScale(body.length, place.bodyBytesMax)
   const attempt = (extraSteps: number, work: (run: ValidationRun) => void): Outcome => {
     const run = new ValidationRun(
@@ -231,7 +264,8 @@ function validateBody(
       scale * SCHEMA_STEPS_MAX + extraSteps,
       matching,
     )
-    run.checksFormats = place.checksFormats
+    run.formats = place.formats
+    run.allowsLocalTime = place.allowsLocalTime
     run.isFromText = reader.isForm === true
     run.readNumbers(body)
     return runCheck(run, () => work(run))
@@ -245,12 +279,14 @@ function validateBody(
     else if (read.isLimit) limit = limitReply(read.fault)
     else run.fail(read.fault)
   })
-  for (const value of values) outcome ??= attempt(0, (run) => checkValue(value, media, run))
+  for (const value of values) outcome ??= attempt(0, (run) => checkValue(value, expected, run))
   return limit ?? outcome
 }
 
-function checkValue(value: unknown, { schema, itemSchema }: BodyMedia, run: ValidationRun): void {
-  if (schema?.check(value, run) === true) checkMemberCase(schema, value, run)
+function checkValue(value: unknown, { media, reader }: ExpectedBody, run: ValidationRun): void {
+  const { schema, itemSchema } = media
+  const checked = reader.isMergePatch === true ? withoutDeletions(schema, value, run) : value
+  if (schema?.check(checked, run) === true) checkMemberCase(schema, value, run)
   if (itemSchema === null || !Array.isArray(value)) return
   for (const [at, item] of value.entries()) {
     run.down(at)

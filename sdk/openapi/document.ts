@@ -2,8 +2,10 @@ import type { Issue } from '#shared/base/errors.ts'
 import { sizeOfJson } from '../content/json-size.ts'
 import { ISSUES_MAX, PATH_CHARS_MAX } from '#shared/base/bounds.ts'
 import { BadJson, parseJsonInSteps } from '#shared/text/json-in-steps.ts'
-import { isObject, getOwnMember, resolvePointer, type JsonObject } from '#shared/text/json.ts'
-import { compilePath, type PathTemplate } from './path-template.ts'
+import { isObject, getOwnMember, type JsonObject } from '#shared/text/json.ts'
+import { listParameters, listPathOperations } from './operation.ts'
+import { compilePath, listTemplates, type PathTemplate } from './path-template.ts'
+import { deref, indexInheritance } from './references.ts'
 
 /** Arrays and objects in an OpenAPI document. @limit Request validation */
 const OPENAPI_LISTS_MAX = 100_000
@@ -12,6 +14,8 @@ const OPENAPI_SERVERS_MAX = 2_000
 const OPENAPI_BASE_PATHS_MAX = 20
 /** Paths of an OpenAPI document, counted once for each base path of its servers. @limit Request validation */
 const OPENAPI_PATHS_MAX = 2_500
+/** In a longer list, no parameter is inspected for its effect on the path. */
+const INSPECTED_PARAMETERS_MAX = 500
 
 /** An OpenAPI document of version 3. Schemas, parameters and responses are still as they were written. */
 export type OpenApi = {
@@ -21,7 +25,7 @@ export type OpenApi = {
   readonly hasAnchors: boolean
   /** In the order of the document. */
   readonly operations: readonly Operation[]
-  /** By number of segments. The most specific template comes first. */
+  /** By number of segments, which is Infinity with a catch-all parameter. The most specific template comes first. */
   readonly paths: ReadonlyMap<number, readonly ServedPath[]>
 }
 
@@ -31,6 +35,8 @@ export type Operation = {
   readonly method: string
   /** As the document writes it: `/pets/{id}`. */
   readonly path: string
+  /** The paths that it serves: see `listTemplates`. */
+  readonly templates: readonly [string, ...string[]]
   /** The operation itself: `parameters`, `requestBody`, `responses` … */
   readonly value: JsonObject
   /** The object of its path, which may have `parameters` for all operations. */
@@ -52,9 +58,6 @@ type ReadFailure = { readonly ok: false; readonly issues: readonly Issue[] }
 const NO_SERVERS: readonly unknown[] = []
 const NO_BASES: ReadonlySet<string> = new Set()
 
-/** The fields of a path that are operations in every version. */
-export const METHODS = ['get', 'put', 'post', 'delete', 'options', 'head', 'patch', 'trace']
-
 /**
  * Parses the JSON text of a document. Issue paths are relative to the document. Yields periodically, because large documents would
  * block the process for too long. `listsMax` is for callers that only reduce a document.
@@ -69,6 +72,7 @@ export function* readOpenApi(
   const read = yield* readRoot(text)
   if (!read.ok) return read
   const hasAnchors = /"\$(id|anchor|dynamicAnchor)"/.test(text)
+  if (text.includes('"discriminator"')) yield* indexInheritance(read.root)
   return yield* new DocumentReader({ root: read.root, version: read.version, hasAnchors }).read()
 }
 
@@ -160,36 +164,35 @@ class DocumentReader {
   }
 
   *#readItem(path: string, item: JsonObject): Generator<undefined, void> {
-    const place = `paths.${path}`
-    for (const method of METHODS) this.#readOperation(item[method], { method, path, item, place })
-    if (this.#given.version !== '3.2') return
-    this.#readOperation(item['query'], { method: 'query', path, item, place })
-    const more = item['additionalOperations']
-    for (const [method, value] of Object.entries(isObject(more) ? more : {})) {
+    for (const { method, field, value } of listPathOperations(item, this.#given.version)) {
       yield
-      const below = `${place}.additionalOperations`
-      this.#readOperation(value, { method, path, item, place: below })
+      const place = `paths.${path}.${field}`
+      if (isObject(value)) this.#readOperation({ method, path, item, place, value })
+      else this.#issue(place, 'must be an object')
     }
   }
 
-  #readOperation(value: unknown, at: Omit<Operation, 'value'>): void {
-    if (value === undefined) return
-    const place = `${at.place}.${at.method}`
-    if (!isObject(value)) return this.#issue(place, 'must be an object')
-    const isUsual = METHODS.includes(at.method) || at.method === 'query'
-    const method = isUsual ? at.method.toUpperCase() : at.method
+  #readOperation(at: Omit<Operation, 'templates'>): void {
+    const { item, path, value } = at
     if (this.#operations.length >= OPENAPI_PATHS_MAX) {
       return this.#issue(
         'paths',
         `have more than ${OPENAPI_PATHS_MAX} operations (OPENAPI_PATHS_MAX)`,
       )
     }
-    const operation = { ...at, method, place, value }
+    const isInspected =
+      path.includes('{') &&
+      [item, value].every(
+        ({ parameters }) =>
+          !Array.isArray(parameters) || parameters.length <= INSPECTED_PARAMETERS_MAX,
+      )
+    const parameters = isInspected ? listParameters(at, (each) => deref(this.#root, each)) : []
+    const operation = { ...at, templates: listTemplates(path, [...parameters.values()]) }
     this.#operations.push(operation)
-    const servers = [value['servers'], at.item['servers'], this.#root['servers']].find(
-      Array.isArray,
-    )
-    for (const base of this.#basesOf(servers ?? NO_SERVERS)) this.#serve(base + at.path, operation)
+    const servers = [value['servers'], item['servers'], this.#root['servers']].find(Array.isArray)
+    for (const base of this.#basesOf(servers ?? NO_SERVERS))
+      for (const [variant, each] of operation.templates.entries())
+        this.#serve(base + each, variant, operation)
   }
 
   /** Most operations have the same servers. */
@@ -211,15 +214,19 @@ class DocumentReader {
     return bases
   }
 
-  #serve(path: string, operation: Operation): void {
-    const known = this.#served.get(path)
+  /** `/a` as a variant of `/a/{id}?` ranks after a path `/a` of the document. */
+  #serve(path: string, variant: number, operation: Operation): void {
+    const known = this.#served.get(variant + path)
     if (known !== undefined) {
       known.operations.set(operation.method, operation)
       return
     }
     const template = compilePath(path)
     const operations = new Map([[operation.method, operation]])
-    this.#served.set(path, { template, operations })
+    this.#served.set(variant + path, {
+      template: { ...template, rank: template.rank + variant },
+      operations,
+    })
   }
 
   #issue(path: string, message: string): void {
@@ -230,7 +237,7 @@ class DocumentReader {
 function bySegments(served: Iterable<ServedPath>): OpenApi['paths'] {
   const paths = new Map<number, ServedPath[]>()
   for (const path of served) {
-    const { length } = path.template.segments
+    const length = path.template.catchAllAt === null ? path.template.segments.length : Infinity
     const others = paths.get(length)
     if (others === undefined) paths.set(length, [path])
     else others.push(path)
@@ -265,20 +272,4 @@ export function basePath(url: string, variables: unknown): string {
     .replace(/^\.?\/*/, '')
     .replace(/\/+$/, '')
   return bare === '' ? '' : `/${bare}`
-}
-
-/**
- * Returns an object of the document. Follows `$ref` within the document. Null if there is no object, or if the reference points
- * outside the document.
- */
-export function deref(root: JsonObject, given: unknown): JsonObject | null {
-  let value = given
-  // A longer chain of references is treated as a cycle.
-  for (let hops = 0; hops < 32; hops++) {
-    if (!isObject(value)) return null
-    const ref = value['$ref']
-    if (typeof ref !== 'string') return value
-    value = resolvePointer(root, ref)
-  }
-  return null
 }

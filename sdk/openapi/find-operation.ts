@@ -24,20 +24,29 @@ export function findOperation(
 
 function lookUp({ paths }: OpenApi, method: string, path: string): FoundOperation | null {
   const given = splitSegments(path)
-  for (const { template, operations } of paths.get(given.length) ?? []) {
-    const operation = operations.get(method)
-    if (operation === undefined) continue
-    const values = matchPath(template, given)
-    if (values !== null) return { operation, values, readings: listReadings(template, given) }
+  let found: FoundOperation | null = null
+  let rank = ''
+  for (const length of [given.length, Infinity]) {
+    for (const { template, operations } of paths.get(length) ?? []) {
+      if (found !== null && template.rank >= rank) break
+      const operation = operations.get(method)
+      if (operation === undefined) continue
+      const values = matchPath(template, given)
+      if (values === null) continue
+      found = { operation, values, readings: listReadings(template, given) }
+      rank = template.rank
+    }
   }
-  return null
+  return found
 }
 
 /** Returns the methods that the document has for a path. */
 export function listAllowedMethods({ paths }: OpenApi, path: string): readonly string[] {
   const given = splitSegments(path)
   const methods = new Set<string>()
-  for (const { template, operations } of paths.get(given.length) ?? []) {
+  for (const { template, operations } of [given.length, Infinity].flatMap(
+    (length) => paths.get(length) ?? [],
+  )) {
     if (matchPath(template, given) === null) continue
     for (const method of operations.keys()) methods.add(method)
   }

@@ -52,6 +52,7 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
     'oauth2-proxy',
     'old-node',
     'old-redis',
+    'fastapi',
     'openapi-python-client',
     'openid-client',
     'opensearch',

@@ -80,6 +80,12 @@ export const TOOLS: readonly Tool[] = [
     programs: { 'kubernetes-validate': 'env/bin/kubernetes-validate' },
   },
   {
+    name: 'fastapi',
+    version: '0.170.1',
+    steps: [pip('fastapi==0.170.1', 'httpx==0.28.1')],
+    programs: { fastapi: 'env/bin/python' },
+  },
+  {
     name: 'openapi-python-client',
     version: '0.29.1',
     steps: [pip('openapi-python-client==0.29.1')],

@@ -1,5 +1,5 @@
 // What the public sees of a Publication: its address, where the key goes, and its document.
-import { basePath, METHODS } from '#sdk/openapi/document.ts'
+import { basePath, METHODS } from 'raftway/openapi'
 import { listParts } from '#shared/definitions/embedded/documents.ts'
 import { findApi, effectivePlugins } from '#shared/routing/table.ts'
 import { isObject, getOwnMember, asObject } from '#shared/text/json.ts'

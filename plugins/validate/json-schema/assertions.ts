@@ -22,7 +22,10 @@ export const ASSERTIONS: Readonly<Record<string, (given: never) => Assertion>> =
     typeof value !== 'string' || !hasChars(value, max + 1, run),
   pattern: (pattern: Pattern) => (value, run) =>
     typeof value !== 'string' || pattern.test(value, run),
-  format: (name: string) => (value, run) => !run.checksFormats || hasFormat(value, name, run),
+  format: (name: string) => (value, run) =>
+    run.formats === false ||
+    (run.formats !== true && run.formats[name] === false) ||
+    hasFormat(value, name, run),
   required: (names: readonly string[]) => (value, run) =>
     !isObject(value) || hasAll(value, names, run),
   minProperties: (min: number) => (value, run) =>

@@ -81,6 +81,7 @@ export function hasFormat(value: unknown, name: string, run: ValidationRun): boo
   }
   if (!Object.hasOwn(TEXTS, name)) return true
   run.spend((name === 'regex' ? 8 : 2) + (value.length >> 5))
+  if (name === 'time' && run.allowsLocalTime && LOCAL_TIME.test(value)) return true
   // RFC 3339 5.6 permits a space, and Python's `str` writes one. openapi-python-client 0.29 sends that in a path.
   const hasSpace = name === 'date-time' && run.isFromText && value[10] === ' '
   const text = hasSpace ? value.replace(' ', 'T') : value
@@ -111,6 +112,7 @@ function twoDigits(text: string, at: number): number {
   return (text.charCodeAt(at) - 0x30) * 10 + text.charCodeAt(at + 1) - 0x30
 }
 
+const LOCAL_TIME = /^(?:[01]\d|2[0-3]):[0-5]\d(?::[0-5]\d(?:\.\d{1,12})?)?$/
 /** Most times, without capturing their parts. */
 const USUAL_TIME = /^(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.\d+)?(?:Z|[+-][01]\d:[0-5]\d)$/
 

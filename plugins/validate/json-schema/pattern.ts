@@ -39,36 +39,38 @@ export class PatternSet {
   readonly #patterns = new Map<string, CompiledPattern>()
   #size = 0
 
-  of(source: string): CompiledPattern {
-    let compiled = this.#patterns.get(source)
+  of(source: string, flags = ''): CompiledPattern {
+    const key = `${flags}/${source}`
+    let compiled = this.#patterns.get(key)
     if (compiled !== undefined) return compiled
     const bound = `${SCHEMA_REGEX_SIZE_MAX} (SCHEMA_REGEX_SIZE_MAX)`
     const reason = `makes the patterns of all schemas larger than ${bound} characters`
-    compiled = this.#size > SCHEMA_REGEX_SIZE_MAX ? { ok: false, reason } : compilePattern(source)
+    compiled =
+      this.#size > SCHEMA_REGEX_SIZE_MAX ? { ok: false, reason } : compilePattern(source, flags)
     this.#size += Math.max(SIZE_MIN, compiled.ok ? compiled.pattern.size : 0)
-    this.#patterns.set(source, compiled)
+    this.#patterns.set(key, compiled)
     return compiled
   }
 }
 
 /**
  * Compiles a regular expression in the syntax of JavaScript (JSON Schema, Core 6.4) for RE2. Some that RE2 does not support become
- * several simpler conditions: see `simplified`.
+ * several simpler conditions: see `simplified`. `flags` may contain `i` and `s`.
  */
-export function compilePattern(source: string): CompiledPattern {
+export function compilePattern(source: string, flags = ''): CompiledPattern {
   const { charsMin, charsMax, conditions } = simplified(source)
   const parts: { readonly matches: (text: string) => boolean; readonly isWanted: boolean }[] = []
   let size = 0
   for (const { source: part, isWanted } of conditions) {
-    const compiled = compileRegex(withUnicodeSpaces(translated(part)))
-    if (!compiled.ok) return { ok: false, reason: reasonFor(source, compiled.reason) }
+    const compiled = compileRegex((flags && `(?${flags})`) + withUnicodeSpaces(translated(part)))
+    if (!compiled.ok) return { ok: false, reason: reasonFor(part, compiled.reason) }
     size += sizeOfRegex(part)
     parts.push({ matches: renewing(compiled.regex), isWanted })
   }
   const matchesParts = (text: string): boolean =>
     parts.every(({ matches, isWanted }) => matches(text) === isWanted)
   let uses = 0
-  let analysis: NativePattern | null | undefined
+  let analysis: NativePattern | null | undefined = flags === '' ? undefined : null
   const analyzed = (): NativePattern | null =>
     analysis === undefined ? (analysis = nativePattern(source)) : analysis
   const test = (text: string, run: ValidationRun): boolean => {

@@ -28,8 +28,10 @@ export class TooMuchToCheck extends Error {
  * so no schema and no value can block the thread.
  */
 export class ValidationRun {
-  /** Whether `format` is checked. */
-  checksFormats = true
+  /** Whether `format` is checked: for all formats, or by name. A format that is not listed is checked. */
+  formats: boolean | Readonly<Record<string, boolean>> = true
+  /** Whether a `time` may lack its offset, as generators of OpenAPI documents assume. */
+  allowsLocalTime = false
   /** Whether the values were sent as text: in a URL, a header or a form. */
   isFromText = false
   readonly issuesMax: number

@@ -36,7 +36,7 @@ export function* schemaIssues(
     yield
     if (issues.length >= ISSUES_MAX) return issues.slice(0, ISSUES_MAX)
     issues.push(...schema.parse().issues)
-    if (notes.length < ISSUES_MAX) notes.push(...schema.parse().notes)
+    notes.push(...schema.parse().notes)
     if (findsMisspelt) issues.push(...misspeltKeywords(schema))
     compiled.push(schema)
     if (compiled.length <= SCHEMAS_MAX) continue

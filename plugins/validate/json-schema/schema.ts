@@ -1,4 +1,11 @@
-import { isObject, getOwnMember, resolvePointer, type JsonObject } from 'raftway/content'
+import { asObject, isObject, getOwnMember, resolvePointer, type JsonObject } from 'raftway/content'
+import {
+  findInheritedDiscriminator,
+  findSubtypes,
+  isReadOnly,
+  listSchemaParts,
+  schemaPointer,
+} from 'raftway/openapi'
 import type { Issue } from 'raftway/plugin'
 import { assert } from 'raftway/util'
 import { DIALECT_WORDS, findDialect, DRAFT_2020, type Dialect } from './dialect.ts'
@@ -83,6 +90,8 @@ type SchemaSetOptions = {
   readonly isOfRequests: boolean
   /** Shared by all documents whose patterns count towards one limit. */
   readonly patterns: PatternSet
+  /** Whether an unsupported `pattern` is a note instead of an issue. */
+  readonly skipsPatterns?: boolean
 }
 
 /** The schemas of one document. References resolve only within it. */
@@ -108,6 +117,11 @@ export class SchemaSet {
     this.#root = root
     this.#byUrl.set(BASE, root)
     for (const schema of schemas) this.#index(schema, root)
+  }
+
+  /** The document. */
+  get root(): JsonObject {
+    return asObject(this.#root)
   }
 
   /** Whether indexing stopped at SCHEMA_ANCHORS_MAX. */
@@ -218,6 +232,8 @@ type ParsedSchema = {
   readonly notes: Issue[]
   /** OpenAPI 3.0: null is valid, whatever the keywords say. */
   isNullable: boolean
+  /** OpenAPI: the discriminator of a parent that all alternatives extend. */
+  inheritedDiscriminator?: unknown
 }
 
 /** Checks the keywords of one schema, and translates its dialect to the semantics of JSON Schema 2020-12. */
@@ -285,8 +301,11 @@ class Keyword {
   /** Reports a mistake whose `meaning` is unambiguous. It is tolerated in OpenAPI documents, which often belong to others. */
   flaw(message: string, meaning: string): undefined {
     if (!this.node.set.options.isOfRequests) return this.issue(message)
-    this.parsed.notes.push({ path: this.node.pathTo(this.name), message: `${message}; ${meaning}` })
-    return undefined
+    return this.note(`${message}; ${meaning}`)
+  }
+
+  note(message: string): undefined {
+    this.parsed.notes.push({ path: this.node.pathTo(this.name), message })
   }
 
   subschema(steps: readonly string[] = [], keyword = this.name): SchemaNode {
@@ -384,8 +403,66 @@ function exclusiveBound(inclusive: string, words: string): Parser {
 
 function pattern(given: unknown, keyword: Keyword, ...path: readonly string[]): unknown {
   if (typeof given !== 'string') return keyword.issue('must be a regular expression')
-  const compiled = keyword.node.set.options.patterns.of(given)
-  return compiled.ok ? compiled.pattern : keyword.issue(compiled.reason, ...path)
+  const { isOfRequests, patterns, skipsPatterns } = keyword.node.set.options
+  // @hono/zod-openapi 1.6 leaves the flags of a literal in place. Read as text, they could never match.
+  const literal = isOfRequests ? /^(?:\/(?=\^))?(.*[^\\]\$)\/([dgimsuvy]*)$/s.exec(given) : null
+  const [, source = given, flags = ''] = literal ?? []
+  if (literal !== null) keyword.note('must not end with a slash and flags; they are read as flags')
+  const compiled = patterns.of(source, flags.replaceAll(/[^is]/g, ''))
+  if (compiled.ok) return compiled.pattern
+  if (!isOfRequests || keyword.name !== 'pattern') return keyword.issue(compiled.reason, ...path)
+  return skipsPatterns === true
+    ? keyword.note(`${compiled.reason}; it is not checked`)
+    : keyword.issue(
+        `${compiled.reason}. To ignore such patterns, set skipUnsupportedPatterns: true`,
+      )
+}
+
+const enumeration: Parser = (given, keyword) => {
+  if (!Array.isArray(given) || given.length === 0) return keyword.issue('must be a list of values')
+  const wanted = keyword.sibling('type') === 'integer' ? 'number' : keyword.sibling('type')
+  const isScalar = wanted === 'string' || wanted === 'number' || wanted === 'boolean'
+  if (isScalar && !given.some((value) => value === null || typeof value === wanted))
+    keyword.note(`has no ${wanted}, so nothing can match: correct \`type\` or the values`)
+  return given
+}
+
+const alternatives: Parser = (given, keyword) => {
+  const { options, root } = keyword.node.set
+  if (
+    options.isOfRequests &&
+    Array.isArray(given) &&
+    keyword.sibling('discriminator') === undefined
+  ) {
+    const inherited = findInheritedDiscriminator(root, given)
+    keyword.parsed.inheritedDiscriminator ??= inherited
+    noteMissingMapping(inherited, keyword)
+  }
+  return subschemaList(given, keyword)
+}
+
+/** Without alternatives beside it, a discriminator selects only among the components that extend its schema. */
+const parentDiscriminator: Parser = (given, keyword) => {
+  const { schema, set } = keyword.node
+  if ((keyword.sibling('oneOf') ?? keyword.sibling('anyOf')) !== undefined) return undefined
+  const targets = Object.values(asObject(getOwnMember(given, 'mapping'))).filter(
+    (to) => typeof to === 'string',
+  )
+  const unrelated = targets.slice(0, SCHEMA_ENTRIES_MAX).find((to) => {
+    const $ref = to.includes('/') ? to : schemaPointer(to)
+    return !listSchemaParts(set.root, { $ref }).includes(asObject(schema))
+  })
+  if (unrelated === undefined) return undefined
+  return keyword.note(
+    `maps to ${unrelated.slice(0, NAME_CHARS_MAX)}, which does not extend this schema with allOf; it is not checked`,
+  )
+}
+
+function noteMissingMapping(discriminator: unknown, keyword: Keyword): void {
+  if (isObject(discriminator) && discriminator['mapping'] === undefined)
+    keyword.note(
+      'has a discriminator without `mapping`; a value that names none of the schemas may match any of them',
+    )
 }
 
 const patternProperties: Parser = (given, keyword) => {
@@ -405,7 +482,7 @@ const required: Parser = (given, keyword) => {
   if (!keyword.node.set.options.isOfRequests) return given
   // OpenAPI 3.0.4, 4.7.24: a read-only property is required only in responses.
   const properties = keyword.sibling('properties')
-  return given.filter((name) => getOwnMember(getOwnMember(properties, name), 'readOnly') !== true)
+  return given.filter((name) => !isReadOnly(keyword.node.set.root, getOwnMember(properties, name)))
 }
 
 /** Before 2019-09, `dependentRequired` and `dependentSchemas` were one keyword. */
@@ -433,7 +510,13 @@ const items: Parser = (given, keyword) => {
 
 const reference: Parser = (given, keyword) => {
   if (typeof given !== 'string') return keyword.issue('must be text')
-  const target = keyword.node.set.resolve(given, keyword.node.location.resource)
+  const { location, schema, set } = keyword.node
+  const union = findSubtypes(set.root, schema)
+  noteMissingMapping(union?.discriminator, keyword)
+  const target =
+    union === null
+      ? set.resolve(given, location.resource)
+      : set.node(union, given.split('/').slice(1))
   if (target !== null) return keyword.use(target)
   return keyword.issue(
     given.startsWith('#')
@@ -455,7 +538,7 @@ const recursiveReference: Parser = (given, keyword) => {
 /** In the order of evaluation, which is the order of issues. */
 const PARSERS: Readonly<Record<string, Parser>> = {
   type,
-  enum: requiring((given) => Array.isArray(given) && given.length > 0, 'must be a list of values'),
+  enum: enumeration,
   const: (given) => [given],
   minimum: inclusiveBound('exclusiveMinimum'),
   maximum: inclusiveBound('exclusiveMaximum'),
@@ -491,8 +574,9 @@ const PARSERS: Readonly<Record<string, Parser>> = {
   $dynamicRef: reference,
   $recursiveRef: recursiveReference,
   allOf: subschemaList,
-  anyOf: subschemaList,
-  oneOf: subschemaList,
+  anyOf: alternatives,
+  oneOf: alternatives,
+  discriminator: parentDiscriminator,
   not: subschema,
   if: subschema,
   // oxlint-disable-next-line no-thenable -- a keyword of JSON Schema
@@ -508,6 +592,6 @@ const NAMES = Object.keys(PARSERS)
 export const KEYWORD_NAMES: ReadonlySet<string> = new Set([
   ...NAMES,
   ...`$anchor $comment $defs $dynamicAnchor $id $recursiveAnchor $schema $vocabulary additionalItems contentEncoding
-    contentMediaType contentSchema default definitions deprecated description discriminator example examples externalDocs id
+    contentMediaType contentSchema default definitions deprecated description example examples externalDocs id
     nullable readOnly title writeOnly xml`.split(/\s+/),
 ])

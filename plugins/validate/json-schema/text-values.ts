@@ -1,9 +1,9 @@
 import { isObject, getOwnMember } from 'raftway/content'
 import { getOrCreate } from 'raftway/util'
 import type { Pattern } from './pattern.ts'
-import type { ValidationRun } from './run.ts'
+import { LIGHT_STEP, type ValidationRun } from './run.ts'
 import { SchemaNode } from './schema.ts'
-import { verdictOf } from './verdict.ts'
+import { verdictOf, type PatternSchemas } from './verdict.ts'
 
 /** A client's input where all values are strings: in a query, a header, a path or a form. */
 export type Texts = string | readonly Texts[] | ReadonlyMap<string, Texts>
@@ -27,7 +27,7 @@ export function valueOfTexts(schema: SchemaNode | null, texts: Texts, run: Valid
   if (texts instanceof Map) {
     return Object.fromEntries(
       [...texts].map(([name, text]: [string, Texts]) => {
-        return [name, valueOfTexts(findPropertySchema(schema, name), text, run)]
+        return [name, valueOfTexts(findMemberSchema(schema, name, run), text, run)]
       }),
     )
   }
@@ -52,6 +52,7 @@ function valueOfText(schema: SchemaNode | null, text: string, run: ValidationRun
   return values.find((value) => verdictOf(schema).accepts(value, run, 0)) ?? first
 }
 
+const MEMBER_KEYWORDS = ['properties', 'patternProperties', 'additionalProperties']
 const TYPES = new WeakMap<SchemaNode, ReadonlySet<string>>()
 
 /** Returns the types that a schema, and those for the same value, permit. Empty: any. */
@@ -66,7 +67,7 @@ export function collectTypes(schema: SchemaNode): ReadonlySet<string> {
     // Without a type, infer it from the permitted values.
     for (const each of Array.isArray(values) ? values : value === undefined ? [] : [value])
       types.add(each === null ? 'null' : typeof each)
-    if (getOwnMember(given, 'properties') !== undefined) types.add('object')
+    if (MEMBER_KEYWORDS.some((name) => getOwnMember(given, name) !== undefined)) types.add('object')
     if (getOwnMember(given, 'items') !== undefined) types.add('array')
   }
   TYPES.set(schema, types)
@@ -96,7 +97,57 @@ export function excludesComma(schema: SchemaNode | null): boolean {
 
 /** Returns the schema for a member. Null: there is none. */
 export function findPropertySchema(schema: SchemaNode | null, name: string): SchemaNode | null {
-  return findSubschema(schema, 'properties', name) ?? findSubschema(schema, 'additionalProperties')
+  return (
+    findSubschema(schema, 'properties', name) ??
+    findSubschema(schema, 'additionalProperties') ??
+    findSubschema(schema, 'unevaluatedProperties')
+  )
+}
+
+/** Like `findPropertySchema`, and also tries `patternProperties`. */
+function findMemberSchema(
+  schema: SchemaNode | null,
+  name: string,
+  run: ValidationRun,
+): SchemaNode | null {
+  const named = findSubschema(schema, 'properties', name)
+  if (schema === null || named !== null) return named
+  for (const each of sameValueSchemas(schema)) {
+    const patterns = (each.parse().keywords.get('patternProperties') ?? []) as PatternSchemas
+    run.spend(LIGHT_STEP + patterns.length)
+    for (const [pattern, part] of patterns) if (pattern.test(name, run)) return part
+  }
+  return findPropertySchema(schema, name)
+}
+
+/** Whether a schema may describe members that `memberNames` does not return. */
+export function describesOtherMembers(schema: SchemaNode): boolean {
+  const all = [...sameValueSchemas(schema)]
+  const keywords = ['additionalProperties', 'patternProperties', 'unevaluatedProperties']
+  return (
+    all.length >= INSPECTED_MAX ||
+    all.some((each) => keywords.some((name) => getOwnMember(each.schema, name)))
+  )
+}
+
+/** Returns a merge patch without the nulls that delete a described member (RFC 7396 2). A null that the schema accepts is kept. */
+export function withoutDeletions(
+  schema: SchemaNode | null,
+  patch: unknown,
+  run: ValidationRun,
+): unknown {
+  if (schema === null || !isObject(patch)) return patch
+  const members = run.listNames(patch).flatMap((name) => {
+    run.spend(sameValueSchemas(schema).size)
+    const part = findMemberSchema(schema, name, run)
+    const isDeletion =
+      patch[name] === null &&
+      part !== null &&
+      part.schema !== false &&
+      !verdictOf(part).accepts(null, run, 0)
+    return isDeletion ? [] : [[name, withoutDeletions(part, patch[name], run)] as const]
+  })
+  return Object.fromEntries(members)
 }
 
 /** Returns the names of members that a schema mentions. */
@@ -124,7 +175,7 @@ export function findSubschema(
   return null
 }
 
-/** Maximum number of schemas inspected to find the type of a string. */
+/** Schemas inspected to find the type of a string, and as many again that they refer to. */
 const INSPECTED_MAX = 100
 const SAME_VALUE = new WeakMap<SchemaNode, ReadonlySet<SchemaNode>>()
 
@@ -134,7 +185,9 @@ function sameValueSchemas(schema: SchemaNode): ReadonlySet<SchemaNode> {
   const found = new Set([schema])
   // The set grows while the loop runs.
   for (const each of found) {
-    for (const node of each.parse().inPlace) if (found.size < INSPECTED_MAX) found.add(node)
+    // Many alternatives must not use up the room for the targets of their references.
+    for (const [at, node] of each.parse().inPlace.entries())
+      if (found.size < (at === 0 ? 2 : 1) * INSPECTED_MAX) found.add(node)
   }
   SAME_VALUE.set(schema, found)
   return found

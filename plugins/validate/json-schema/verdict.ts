@@ -22,6 +22,8 @@ const UNDEFINED_BIT = 128
 const INLINED = /^(?:minimum|maximum)$/
 /** Changing between more expressions than this is slower than repeating one. */
 const FEW_PATTERNS = 8
+/** Of the value of a discriminator, when it is compared without case. */
+const TAG_CHARS_MAX = 128
 
 /** A compiled schema. It exists before its keywords are compiled, because schemas may refer to each other. */
 export class Verdict {
@@ -335,10 +337,32 @@ function alternatives(schemas: readonly SchemaNode[], owner: SchemaNode, max: nu
     let count = 0
     for (const verdict of verdicts) {
       if (!verdict.accepts(value, run, depth, evaluated)) continue
-      if (++count > max) return false
+      if (++count > max) return allowsSeveral(schemas, owner, value, { run, depth })
       if (max > 1 && evaluated === null) return true
     }
     return count > 0
+  }
+}
+
+/**
+ * Whether a value may match several alternatives of a `oneOf`: the target tells them apart by an inherited discriminator, or they
+ * overlap only because formats are turned off, as with an e-mail address and an empty string.
+ */
+export function allowsSeveral(
+  schemas: readonly SchemaNode[],
+  owner: SchemaNode,
+  value: unknown,
+  { run, depth }: { readonly run: ValidationRun; readonly depth: number },
+): boolean {
+  const tag = getOwnMember(owner.parse().inheritedDiscriminator, 'propertyName')
+  if (typeof tag === 'string' && typeof getOwnMember(value, tag) === 'string') return true
+  const { formats } = run
+  if (formats === true) return false
+  run.formats = true
+  try {
+    return schemas.filter((each) => verdictOf(each).accepts(value, run, depth)).length <= 1
+  } finally {
+    run.formats = formats
   }
 }
 
@@ -351,7 +375,7 @@ export function discriminator<T>(
   owner: SchemaNode,
   choices: readonly T[],
 ): ((value: unknown) => T | undefined) | null {
-  const given = getOwnMember(owner.schema, 'discriminator')
+  const given = getOwnMember(owner.schema, 'discriminator') ?? owner.parse().inheritedDiscriminator
   const [property, mapping] = ['propertyName', 'mapping'].map((name) => getOwnMember(given, name))
   if (typeof property !== 'string') return null
   const byName = new Map<string, T | undefined>()
@@ -359,12 +383,19 @@ export function discriminator<T>(
     const reference = getOwnMember(each.schema, '$ref')
     if (typeof reference === 'string') byName.set(lastSegment(reference), choices[at])
   }
+  // springdoc omits the mapping, and the value for `CreditCard` is usually `creditCard` or `CREDIT_CARD`.
+  const fold = (name: string): string =>
+    name.slice(0, TAG_CHARS_MAX).toLowerCase().replaceAll(/[_-]/g, '')
+  const byFolded = new Map(Array.from(byName, ([name, choice]) => [fold(name), choice]))
   const byValue = new Map(byName)
   for (const [value, reference] of Object.entries(isObject(mapping) ? mapping : {}))
     byValue.set(value, byName.get(lastSegment(String(reference))) ?? byName.get(value))
   return (value) => {
     const tag = getOwnMember(value, property)
-    return isObject(tag) || Array.isArray(tag) ? undefined : byValue.get(String(tag))
+    if (isObject(tag) || Array.isArray(tag)) return undefined
+    return (
+      byValue.get(String(tag)) ?? (typeof tag === 'string' ? byFolded.get(fold(tag)) : undefined)
+    )
   }
 }
 

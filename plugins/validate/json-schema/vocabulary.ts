@@ -18,6 +18,7 @@ import { Instance } from './instance.ts'
 import type { ValidationRun } from './run.ts'
 import type { SchemaNode } from './schema.ts'
 import {
+  allowsSeveral,
   discriminator,
   dynamicTarget,
   prefixLength,
@@ -180,23 +181,23 @@ function dynamicReference(target: SchemaNode, owner: SchemaNode): Test {
   return (instance, context) => applying(resolve(instance.run))(instance, context)
 }
 
-function alternatives(isSatisfied: (tests: Test[], ...given: Parameters<Test>) => boolean) {
+function alternatives(max: number) {
   return (schemas: readonly SchemaNode[], owner: SchemaNode): Test => {
     const tests = schemas.map(applying)
     const select = discriminator(schemas, owner, tests)
-    return (instance, context) =>
-      select?.(instance.value)?.(instance, context) ?? isSatisfied(tests, instance, context)
+    return (instance, context) => {
+      const { value, run } = instance
+      const isValid = (test: Test): boolean => test(instance, context)
+      const selected = select?.(value)
+      if (selected !== undefined) return isValid(selected)
+      // `unevaluatedProperties` and `unevaluatedItems` add plugins, which need to see every alternative.
+      if (max > 1 && context.ast.plugins.size <= 1) return tests.some(isValid)
+      const count = tests.filter(isValid).length
+      return count > max
+        ? allowsSeveral(schemas, owner, value, { run, depth: run.stack.length })
+        : count > 0
+    }
   }
-}
-
-function isAny(tests: readonly Test[], instance: Instance, context: Context): boolean {
-  const isValid = (test: Test): boolean => test(instance, context)
-  // `unevaluatedProperties` and `unevaluatedItems` add plugins, which need to see every alternative.
-  return context.ast.plugins.size > 1 ? tests.filter(isValid).length > 0 : tests.some(isValid)
-}
-
-function isOne(tests: readonly Test[], instance: Instance, context: Context): boolean {
-  return tests.filter((test) => test(instance, context)).length === 1
 }
 
 define('items', items, 'passes')
@@ -205,7 +206,7 @@ define('additionalProperties', additionalProperties, 'passes')
 define('$ref', applying, 'passes')
 define('$recursiveRef', applying, 'passes')
 define('$dynamicRef', dynamicReference, 'passes')
-define('anyOf', alternatives(isAny))
-define('oneOf', alternatives(isOne))
+define('anyOf', alternatives(Infinity))
+define('oneOf', alternatives(1))
 defineVocabulary(DIALECT, IDS)
 loadDialect(DIALECT, { [DIALECT]: true })

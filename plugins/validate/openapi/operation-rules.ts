@@ -1,4 +1,4 @@
-import { isObject, getOwnMember } from 'raftway/content'
+import { isObject, getOwnMember, type JsonObject } from 'raftway/content'
 import { deref, type OpenApi, type Operation } from 'raftway/openapi'
 import type { Issue } from 'raftway/plugin'
 import { ISSUES_MAX } from 'raftway/util'
@@ -12,6 +12,7 @@ import {
 import { PatternSet } from '../json-schema/pattern.ts'
 import { schemaIssues } from '../json-schema/schema-issues.ts'
 import { SCHEMA_ANCHORS_MAX, SchemaSet, type SchemaNode } from '../json-schema/schema.ts'
+import { operationNotes } from './operation-notes.ts'
 import { compileParameters, type Parameter } from './parameters.ts'
 import { compileRequestBody, type RequestBodyRules } from './request-body.ts'
 
@@ -20,6 +21,8 @@ const OPENAPI_MEDIA_TYPES_MAX = 500
 const OPENAPI_PARAMETERS_MAX = 500
 /** Parameters and media types of all operations. Operations may share them, and each counts. */
 const OPENAPI_INPUTS_MAX = 50_000
+/** Locations that are listed for one note. */
+const SAME_NOTES_MAX = 10
 
 /** The requirements for requests to an operation. */
 export type OperationRules = {
@@ -34,13 +37,18 @@ export class RulesOfDocument {
   readonly #schemas: SchemaSet
   readonly #rules = new Map<Operation, OperationRules>()
 
-  constructor(openApi: OpenApi, patterns = new PatternSet()) {
+  constructor(
+    openApi: OpenApi,
+    patterns = new PatternSet(),
+    { skipUnsupportedPatterns }: JsonObject = {},
+  ) {
     this.#openApi = openApi
     const named = openApi.hasAnchors ? [getOwnMember(openApi.root, 'components')] : []
     this.#schemas = new SchemaSet(openApi.root, named, {
       dialect: dialectFor(openApi) ?? DRAFT_2020,
       isOfRequests: true,
       patterns,
+      skipsPatterns: skipUnsupportedPatterns === true,
     })
   }
 
@@ -62,15 +70,16 @@ export class RulesOfDocument {
 
 /**
  * Finds errors in everything that a document specifies about requests. Yields periodically. `patterns` is shared by all documents that
- * count towards one limit. Tolerated flaws are added to `notes`.
+ * count towards one limit. Tolerated flaws, and what cannot be checked with the plugin's `options`, are added to `notes`.
  */
 export function* requestIssues(
   openApi: OpenApi,
   patterns: PatternSet,
   notes: Issue[] = [],
+  options: JsonObject = {},
 ): Generator<undefined, readonly Issue[]> {
   if (dialectFor(openApi) === null) return [{ path: 'jsonSchemaDialect', message: DIALECT_WORDS }]
-  const rules = new RulesOfDocument(openApi, patterns)
+  const rules = new RulesOfDocument(openApi, patterns, options)
   const issues: Issue[] = []
   if (rules.hasTooManyAnchors) {
     const bound = `${SCHEMA_ANCHORS_MAX} schemas with $id or an anchor (SCHEMA_ANCHORS_MAX)`
@@ -98,7 +107,21 @@ export function* requestIssues(
     if (issues.length === 0) schemas.push(...listSchemas(rules.of(operation)))
   }
   if (issues.length > 0) return issues.slice(0, ISSUES_MAX)
-  return yield* schemaIssues(schemas, { findsMisspelt: false, notes })
+  const found = yield* schemaIssues(schemas, { findsMisspelt: false, notes })
+  const uncheckedTypes = [options['uncheckedTypes']].flat()
+  for (const operation of found.length === 0 ? openApi.operations : []) {
+    yield
+    notes.push(...operationNotes(openApi, operation, rules.of(operation).body, uncheckedTypes))
+  }
+  // Repetitions of one note must not crowd out a different one.
+  const groups = [...Map.groupBy(notes.splice(0), ({ message }) => message)]
+  for (const [message, same] of groups.slice(0, ISSUES_MAX)) {
+    notes.push(...same.splice(0, SAME_NOTES_MAX))
+    if (same.length > 0) notes.push({ path: `${same.length} more`, message })
+  }
+  if (groups.length > ISSUES_MAX)
+    notes.push({ path: '', message: 'has further notes, which are omitted' })
+  return found
 }
 
 /** Counts the inputs as written, before any are compiled. */

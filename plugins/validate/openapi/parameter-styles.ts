@@ -1,4 +1,10 @@
-import type { Texts } from '../json-schema/text-values.ts'
+import type { SchemaNode } from '../json-schema/schema.ts'
+import {
+  collectTypes,
+  excludesComma,
+  findSubschema,
+  type Texts,
+} from '../json-schema/text-values.ts'
 
 /** How a parameter with several values is written (OpenAPI 3.1.1, 4.8.12.4). */
 export type Style = {
@@ -17,6 +23,22 @@ const SEPARATORS: ReadonlyMap<string, RegExp> = new Map([
   ['spaceDelimited', /%20|\+| /],
   ['pipeDelimited', /\||%7C/i],
 ])
+
+/** Completes a style with what the schema of its value permits. */
+export function styleFor(style: Style, schema: SchemaNode | null): Style {
+  const isTuple = findSubschema(schema, 'prefixItems', '0') !== null
+  return {
+    ...style,
+    splitsEscapedCommas: !isTuple && excludesComma(findSubschema(schema, 'items')),
+  }
+}
+
+/** Returns the shape that a schema expects in a location where all values are strings. */
+export function expectedShape(schema: SchemaNode): Shape {
+  const types = collectTypes(schema)
+  if (types.has('array')) return 'list'
+  return types.has('object') ? 'object' : 'text'
+}
 
 /** Decodes a URL component. Malformed escapes are left unchanged. */
 export function decodeText(text: string, hasPlus: boolean): string {

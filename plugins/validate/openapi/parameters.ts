@@ -1,19 +1,21 @@
-import { isObject, getOwnMember, tryParseJson, type JsonObject } from 'raftway/content'
-import { deref, type OpenApi, type Operation } from 'raftway/openapi'
+import { asObject, tryParseJson, type JsonObject } from 'raftway/content'
+import { deref, listMedia, listParameters, type OpenApi, type Operation } from 'raftway/openapi'
+import { formValue, splitForm } from '../form-values.ts'
 import type { ValidationRun } from '../json-schema/run.ts'
 import type { SchemaNode, SchemaSet } from '../json-schema/schema.ts'
 import { checkMemberCase, spellingCheck, type SpellingCheck } from '../other-spellings.ts'
 import {
-  excludesComma,
+  describesOtherMembers,
   memberNames,
-  findSubschema,
-  collectTypes,
+  findPropertySchema,
   valueOfTexts,
   type Texts,
 } from '../json-schema/text-values.ts'
 import { deepTexts, stepsAfter } from './deep-object.ts'
 import {
   decodeText,
+  expectedShape,
+  styleFor,
   readPathValue,
   splitValue,
   type Shape,
@@ -55,10 +57,13 @@ type Description = {
   readonly name: string
   readonly style: Style
   readonly shape: Shape
+  /** Whether a name in the request is a member of this parameter, if it is an exploded object. */
+  readonly isMember: (key: string) => boolean
   readonly schema: SchemaNode | null
 }
 
-const ROOMS: ReadonlyMap<unknown, string> = new Map([
+/** The locations of parameters, and the first step of their issues. */
+export const ROOMS: ReadonlyMap<unknown, string> = new Map([
   ['path', 'path'],
   ['query', 'query'],
   ['header', 'headers'],
@@ -70,28 +75,20 @@ const ROOMS: ReadonlyMap<unknown, string> = new Map([
 /** OpenAPI 3.1.1, 4.8.12.2.1: these are described elsewhere. */
 const NO_PARAMETERS = ['accept', 'content-type', 'authorization']
 
-/** Returns the parameters of an operation. Its own replace those of its path with the same name and location. */
+/** Returns the checks for the parameters of an operation. */
 export function compileParameters(
   { root }: OpenApi,
-  { item, value, place }: Operation,
+  operation: Operation,
   schemas: SchemaSet,
 ): readonly Parameter[] {
-  const found = new Map<string, LocatedParameter>()
-  for (const [holder, at] of [
-    [item, place.slice(0, place.lastIndexOf('.'))],
-    [value, place],
-  ] as const) {
-    const list = holder['parameters']
-    for (const [index, each] of (Array.isArray(list) ? list : []).entries()) {
-      const given = deref(root, each)
-      const { in: room, name } = given ?? {}
-      if (given === null || typeof room !== 'string' || typeof name !== 'string') continue
-      if (room === 'header' && NO_PARAMETERS.includes(name.toLowerCase())) continue
-      const parameter = compileParameter(given, `${at}.parameters.${index}`, schemas)
-      if (parameter !== null) found.set(`${room} ${name}`, parameter)
-    }
+  const all: LocatedParameter[] = []
+  for (const [place, given] of listParameters(operation, (each) => deref(root, each))) {
+    if (given === null) continue
+    if (given['in'] === 'header' && NO_PARAMETERS.includes(String(given['name']).toLowerCase()))
+      continue
+    const parameter = compileParameter(given, place, schemas, all)
+    if (parameter !== null) all.push(parameter)
   }
-  const all = [...found.values()]
   return [...all, ...spellingsIn('query', all), ...spellingsIn('cookies', all)]
 }
 
@@ -118,12 +115,13 @@ function compileParameter(
   given: JsonObject,
   place: string,
   schemas: SchemaSet,
+  siblings: readonly LocatedParameter[],
 ): LocatedParameter | null {
-  const { name, in: room, content } = given
+  const { name, in: room } = given
   const placeOfIssues = ROOMS.get(room)
   if (typeof name !== 'string' || placeOfIssues === undefined) return null
-  const [media] = Object.entries(isObject(content) ? content : {})
-  const described = media === undefined ? given['schema'] : getOwnMember(media[1], 'schema')
+  const [media] = listMedia(schemas.root, given)
+  const described = media === undefined ? given['schema'] : media[1]?.['schema']
   const below = media === undefined ? ['schema'] : ['content', media[0], 'schema']
   const schema = described === undefined ? null : schemas.node(described, [place, ...below])
   const isJson = media !== undefined && /[/+]json\b/i.test(media[0])
@@ -132,33 +130,48 @@ function compileParameter(
   // Its shape depends on compiled schemas, which are slow to build.
   const shape = (): Shape => (isJson || schema === null ? 'text' : expectedShape(schema))
   const isDeep = style.style === 'deepObject'
-  const isSpread = room === 'querystring' || (style.isExploded && !isDeep)
+  const isSpread = (): boolean => style.isExploded && !isDeep && shape() === 'object'
+  const form = { schema, itemSchema: null, encoding: asObject(media?.[1]?.['encoding']) }
   const read = (request: RequestParts): ReadResult => {
     reader ??= createReader(String(room), {
       name,
       style: styleFor(style, schema),
       shape: shape(),
+      isMember:
+        schema !== null && isSpread() ? memberTest(schema, placeOfIssues, siblings) : () => false,
       schema,
     })
     return reader(request)
   }
-  const isRequired = given['required'] === true
+  const convert = (texts: Texts, { query }: RequestParts, run: ValidationRun): unknown => {
+    if (room === 'querystring' && shape() !== 'text')
+      return formValue(splitForm(query), form, true, run)
+    return isJson ? parseJson(texts, run) : valueOfTexts(schema, texts, run)
+  }
+  // A path that matches has all parameters that it needs.
+  const isRequired = given['required'] === true && room !== 'path'
   const mayBeEmpty = given['allowEmptyValue'] === true
   return {
     schema,
     place: placeOfIssues,
     isDeep,
-    names: () =>
-      schema !== null && isSpread && shape() === 'object' ? memberNames(schema) : [name],
+    names() {
+      if (room === 'querystring') return []
+      return schema !== null && isSpread() ? memberNames(schema) : [name]
+    },
     check(request, run) {
       run.down(placeOfIssues)
       run.down(name)
-      const texts = read(request)
+      // An exploded object without members leaves nothing in the query, as with Spring's Pageable.
+      const isEmptyObject = isRequired && room === 'query' && isSpread() && !hasName(request, name)
+      const texts = read(request) ?? (isEmptyObject ? new Map<string, Texts>() : undefined)
       const isGood = ((): boolean => {
         if (texts === undefined) return !isRequired || run.fail('is required')
         if (texts === MALFORMED) return run.fail('is malformed')
         if (schema === null || (mayBeEmpty && texts === '')) return true
-        const value = isJson ? parseJson(texts, run) : valueOfTexts(schema, texts, run)
+        const issueCount = run.issues.length
+        const value = convert(texts, request, run)
+        if (run.issues.length > issueCount) return false
         if (value === undefined) return run.fail('must be JSON')
         return schema.check(value, run) && checkMemberCase(schema, value, run)
       })()
@@ -167,6 +180,24 @@ function compileParameter(
       return isGood
     },
   }
+}
+
+/** Whether the query has a name, also as `name[x]` or `name.x`. */
+function hasName({ queryValues }: RequestParts, name: string): boolean {
+  return queryValues.keys().some((key) => key.split(/[[.]/, 1)[0] === name)
+}
+
+/** An exploded object has the members that its schema names. A map also has all names that no other parameter has. */
+function memberTest(
+  schema: SchemaNode,
+  place: string,
+  siblings: readonly LocatedParameter[],
+): Description['isMember'] {
+  const own = memberNames(schema)
+  if (own.size > 0 && !describesOtherMembers(schema)) return (key) => own.has(key)
+  const here = siblings.filter((each) => each.place === place)
+  const taken = new Set(here.flatMap(({ names }) => [...names()]))
+  return (key) => own.has(key) || !(taken.has(key) || taken.has(key.split('[', 1)[0] ?? ''))
 }
 
 /** Undefined: it is not JSON. */
@@ -180,22 +211,6 @@ function resolveStyle({ style, explode }: JsonObject, room: string): Style {
   const usual = room === 'query' || room === 'cookie' ? 'form' : 'simple'
   const name = typeof style === 'string' ? style : usual
   return { style: name, isExploded: typeof explode === 'boolean' ? explode : name === 'form' }
-}
-
-/** Completes a style with what the schema of its value permits. */
-export function styleFor(style: Style, schema: SchemaNode | null): Style {
-  const isTuple = findSubschema(schema, 'prefixItems', '0') !== null
-  return {
-    ...style,
-    splitsEscapedCommas: !isTuple && excludesComma(findSubschema(schema, 'items')),
-  }
-}
-
-/** Returns the shape that a schema expects in a location where all values are strings. */
-export function expectedShape(schema: SchemaNode): Shape {
-  const types = collectTypes(schema)
-  if (types.has('array')) return 'list'
-  return types.has('object') ? 'object' : 'text'
 }
 
 function createReader(
@@ -217,10 +232,7 @@ function createReader(
       }
     }
     case 'querystring':
-      return ({ query, queryValues }) => {
-        if (query === '') return undefined
-        return shape === 'text' ? decodeText(query, true) : collectMembers(queryValues, () => true)
-      }
+      return ({ query }) => (query === '' ? undefined : decodeText(query, true))
     case 'cookie':
       return ({ cookies }) => readNamed(cookies, description)
     default:
@@ -237,13 +249,13 @@ function trimmed(raw: string, { style, shape }: Description): Texts {
 /** Reads a parameter of a query, a form or the cookies. */
 function readNamed(
   given: ReadonlyMap<string, readonly string[]>,
-  { name, style, shape, schema }: Description,
+  { name, style, shape, schema, isMember }: Description,
 ): ReadResult {
   if (shape !== 'text' && style.style === 'deepObject') return deepMembers(given, name, schema)
-  if (shape === 'object' && style.isExploded) return explodedMembers(given, schema)
+  if (shape === 'object' && style.isExploded) return explodedMembers(given, schema, isMember)
   const raw = given.get(name)
   if (raw === undefined) return undefined
-  if (shape === 'list' && style.isExploded) return raw.map((text) => decodeText(text, true))
+  if (shape === 'list' && style.isExploded) return explodedList(raw, style)
   // Several generated clients repeat the name whatever the style is.
   if (shape === 'list' && raw.length > 1)
     return raw.flatMap((text) => (text === '' ? text : splitValue(text, style, shape, true)))
@@ -268,19 +280,25 @@ function deepMembers(
 function explodedMembers(
   given: ReadonlyMap<string, readonly string[]>,
   schema: SchemaNode | null,
-): ReadResult {
-  return collectMembers(given, (key) => schema?.partAt('properties', key) !== null)
-}
-
-function collectMembers(
-  given: ReadonlyMap<string, readonly string[]>,
-  isOne: (key: string) => boolean,
+  isMember: Description['isMember'],
 ): ReadResult {
   const members = new Map<string, Texts>()
   for (const [key, raw] of given) {
-    if (!isOne(key)) continue
-    const texts = raw.map((text) => decodeText(text, true))
-    members.set(key, texts.length > 1 ? texts : (texts[0] ?? ''))
+    if (!isMember(key)) continue
+    const property = findPropertySchema(schema, key)
+    const isList = raw.length > 1 || (property !== null && expectedShape(property) === 'list')
+    members.set(
+      key,
+      isList
+        ? explodedList(raw, styleFor({ style: 'form', isExploded: true }, property))
+        : decodeText(raw[0] ?? '', true),
+    )
   }
   return members.size === 0 ? undefined : members
+}
+
+/** `v=a&v=b`. Meilisearch's client sends `v=a%2Cb`, which is unambiguous if no element can contain a comma. */
+function explodedList(raw: readonly string[], { splitsEscapedCommas }: Style): Texts {
+  const texts = raw.map((text) => decodeText(text, true))
+  return splitsEscapedCommas === true ? texts.flatMap((text) => text.split(',')) : texts
 }

@@ -1,6 +1,6 @@
 import { isObject, getOwnMember, type JsonObject } from 'raftway/content'
 import { parseMediaType } from 'raftway/http'
-import { deref, type OpenApi, type Operation } from 'raftway/openapi'
+import { deref, listMedia, type OpenApi, type Operation } from 'raftway/openapi'
 import type { SchemaNode, SchemaSet } from '../json-schema/schema.ts'
 
 /** The bodies that an operation accepts. */
@@ -30,16 +30,14 @@ export function compileRequestBody(
 ): RequestBodyRules | null {
   const body = deref(root, value['requestBody'])
   if (body === null) return null
-  const content = body['content']
   const media = new Map<string, BodyMedia>()
-  for (const [range, given] of Object.entries(isObject(content) ? content : NOTHING)) {
-    const described = deref(root, given) ?? NOTHING
+  for (const [range, described] of listMedia(root, body)) {
     const at = [place, 'requestBody', 'content', range]
     const schemaOf = (name: string): SchemaNode | null => {
       const schema = getOwnMember(described, name)
       return schema === undefined ? null : schemas.node(schema, [...at, name])
     }
-    const encoding = described['encoding']
+    const encoding = described?.['encoding']
     media.set(parseMediaType(range)?.type ?? range.toLowerCase(), {
       schema: schemaOf('schema'),
       itemSchema: schemaOf('itemSchema'),

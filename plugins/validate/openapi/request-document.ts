@@ -1,4 +1,5 @@
 import {
+  asObject,
   isObject,
   getOwnMember,
   resolvePointer,
@@ -6,7 +7,8 @@ import {
   splitPointer,
   type JsonObject,
 } from 'raftway/content'
-import { METHODS } from 'raftway/openapi'
+import { findSubtypes, indexInheritance, METHODS, schemaPointer } from 'raftway/openapi'
+import { runToEnd } from 'raftway/util'
 import { KEYWORD_NAMES } from '../json-schema/schema.ts'
 
 /** Half of what a definition may contain. */
@@ -49,7 +51,7 @@ const FIELDS: Readonly<Record<Exclude<Kind, 'data'>, Readonly<Record<string, Fie
   },
   operation: { servers: 'server', parameters: 'parameter', requestBody: 'body' },
   parameter: {
-    ...all('name in required style explode allowEmptyValue', 'data'),
+    ...all('name in required style explode allowEmptyValue x-catch-all', 'data'),
     schema: 'schema',
     content: ['media'],
   },
@@ -57,7 +59,7 @@ const FIELDS: Readonly<Record<Exclude<Kind, 'data'>, Readonly<Record<string, Fie
   media: { schema: 'schema', itemSchema: 'schema', encoding: 'data' },
   schema: {
     ...all([...KEYWORD_NAMES].filter((name) => !ANNOTATIONS.includes(name)).join(' '), 'schema'),
-    ...all('const dependentRequired discriminator enum', 'data'),
+    ...all('const dependentRequired discriminator enum x-catch-all', 'data'),
     ...all('$defs definitions dependencies dependentSchemas patternProperties properties', [
       'schema',
     ]),
@@ -74,6 +76,7 @@ function all(names: string, field: Field): Readonly<Record<string, Field>> {
  */
 export function requestDocument(text: string): string {
   const root: unknown = JSON.parse(text)
+  runToEnd(indexInheritance(asObject(root)))
   const named = /"\$(id|anchor|dynamicAnchor)"/.test(text) ? schemaPointers(root) : []
   const properties = new Map<unknown, string>()
   const plain = JSON.stringify(
@@ -101,13 +104,7 @@ function withSharedSchemas(root: unknown, texts: ReadonlyMap<unknown, string>): 
   const shared: unknown[] = []
   const document = strippedDocument(root, [], (source, copy) => {
     const text = texts.get(source) ?? ''
-    // `required` looks for `readOnly` in the property itself.
-    if (
-      text.length < SHARED_CHARS_MIN ||
-      uses.get(text)?.length === 1 ||
-      getOwnMember(copy, 'readOnly')
-    )
-      return copy
+    if (text.length < SHARED_CHARS_MIN || uses.get(text)?.length === 1) return copy
     if (!indexes.has(text)) indexes.set(text, shared.push(copy) - 1)
     return { $ref: `#/x-shared/${indexes.get(text)}` }
   })
@@ -116,13 +113,11 @@ function withSharedSchemas(root: unknown, texts: ReadonlyMap<unknown, string>): 
 
 /** Pointers to all schemas in `components`. A reference may identify one by its `$id` or anchor. */
 function schemaPointers(root: unknown): readonly string[] {
-  return Object.keys(resolvePointer(root, '#/components/schemas') ?? {}).map((name) => {
-    const step = encodeURIComponent(name.replaceAll('~', '~0').replaceAll('/', '~1'))
-    return `#/components/schemas/${step}`
-  })
+  return Object.keys(resolvePointer(root, '#/components/schemas') ?? {}).map(schemaPointer)
 }
 
 type Walk = {
+  readonly root: JsonObject
   /** The references that were found, and the kind that each must resolve to. */
   readonly references: Map<string, Kind>
   /** Returns the replacement for the stripped schema of a property. */
@@ -135,7 +130,11 @@ function strippedDocument(
   kept: readonly string[],
   onProperty: Walk['onProperty'],
 ): unknown {
-  const walk: Walk = { references: new Map(kept.map((pointer) => [pointer, 'schema'])), onProperty }
+  const walk: Walk = {
+    root: asObject(root),
+    references: new Map(kept.map((pointer) => [pointer, 'schema'])),
+    onProperty,
+  }
   const document = stripped(root, 'document', walk)
   const targets: { readonly steps: readonly string[]; readonly value: unknown }[] = []
   // The map grows while the loop runs.
@@ -162,6 +161,8 @@ function stripped(value: unknown, kind: Kind, walk: Walk): unknown {
   const { $ref: reference } = value
   if (typeof reference === 'string' && reference.startsWith('#/'))
     walk.references.set(reference, kind)
+  for (const { $ref } of findSubtypes(walk.root, value)?.anyOf ?? [])
+    walk.references.set($ref, kind)
   return mapMembers(value, (member, name) => {
     if (name === '$ref') return member
     const field = getOwnMember(FIELDS[kind], name) as Field | undefined

@@ -1,7 +1,14 @@
 import { hash } from 'node:crypto'
 import { getOwnMember, asObject, type JsonObject } from 'raftway/content'
 import { isJsonType } from 'raftway/http'
-import { basePath, deref, type OpenApi, type Operation } from 'raftway/openapi'
+import {
+  basePath,
+  deref,
+  listMedia,
+  listParameters,
+  type OpenApi,
+  type Operation,
+} from 'raftway/openapi'
 import type { Issue } from 'raftway/plugin'
 import { ISSUES_MAX } from 'raftway/util'
 import { toolMatcher } from '../operation.ts'
@@ -104,38 +111,37 @@ export function withHash(name: string, unique: string): string {
   return `${name.slice(0, NAME_CHARS_MAX - 9)}_${hash('sha256', unique).slice(0, 8)}`
 }
 
-/** The operation's parameters replace those of its path. Each `{name}` in the path is a required parameter, declared or not. */
-function mergeParameters(
-  root: JsonObject,
-  { item, path, value }: Operation,
-): readonly JsonObject[] {
-  const names = Array.from(path.matchAll(/\{([^{}]*)\}/g), ([, name]) => name)
+/** Returns the parameters that arguments can set. Each `{name}` in the path is one, declared or not. */
+function mergeParameters(root: JsonObject, operation: Operation): readonly JsonObject[] {
+  const [path] = operation.templates
+  const names = Array.from(path.matchAll(/\{([^{}]*?)\+?\}/g), ([, name]) => name)
   const implied = names.map((name) => ({ name, in: 'path', schema: { type: 'string' } }))
   const found = new Map<string, JsonObject>()
   // The path already has these query parameters.
   const fixed = new URLSearchParams(splitPath(path).query)
-  for (const each of [implied, item['parameters'], value['parameters']].flat()) {
-    const parameter = deref(root, each) ?? {}
+  const declared = listParameters(operation, (each) => deref(root, each)).values()
+  for (const parameter of [...implied, ...declared].map(asObject)) {
     const { name, in: place } = parameter
     if (typeof name !== 'string') continue
     const isFixed = place === 'query' && fixed.has(name)
     if ((place === 'path' || isFixed) && names.includes(name))
-      found.set(`path ${name}`, { ...parameter, in: 'path', required: true })
-    else if ((place === 'query' && !isFixed) || place === 'header')
+      found.set(`path ${name}`, { ...parameter, in: 'path' })
+    else if ((place === 'query' && !isFixed) || place === 'header' || place === 'querystring')
       found.set(`${place} ${name}`, parameter)
   }
   return [...found.values()]
 }
 
 function readBody(root: JsonObject, { method, value }: Operation): ToolOperation['body'] {
-  const { content, required } = deref(root, value['requestBody']) ?? {}
-  const types = Object.keys(asObject(content))
+  const { required } = deref(root, value['requestBody']) ?? {}
+  const content = new Map(listMedia(root, value['requestBody']))
+  const types = [...content.keys()]
   const type =
     types.find((each) => isJsonType(bareType(each))) ??
     FORMS.find((each) => types.includes(each)) ??
     types[0]
   if (type === undefined || method === 'GET' || method === 'HEAD') return null
-  const { schema, encoding } = asObject(getOwnMember(content, type))
+  const { schema, encoding } = content.get(type) ?? {}
   return { type, schema, encoding, required: required === true }
 }
 
@@ -172,5 +178,10 @@ export const OTHERS = 'x-other-operations'
 /** Returns all operations that the document had before it was reduced, as `GET /path`. */
 export function allOperations({ operations, root }: OpenApi): readonly string[] {
   const others = [root[OTHERS]].flat().filter((each) => typeof each === 'string')
-  return [...operations.map(({ method, path }) => `${method} ${path}`), ...others]
+  return [...operations.flatMap(operationLines), ...others]
+}
+
+/** Returns what an operation serves, as `GET /path` with canonical paths. */
+export function operationLines({ method, templates }: Operation): readonly string[] {
+  return templates.map((path) => `${method} ${path}`)
 }

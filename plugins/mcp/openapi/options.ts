@@ -7,6 +7,7 @@ import { readTools } from './tools.ts'
 
 /** Entries in `tools` of `mcp-from-openapi`. @limit Other plugins */
 const OPENAPI_TOOLS_MAX = 2_500
+const LARGE_SCHEMA_CHARS = 4_000
 
 const toolsSchema = z
   .array(
@@ -67,11 +68,22 @@ export const example: z.input<typeof schema> = {
 /** What nodes and the command line do with the documents in the options. */
 export const documents: DocumentRules = {
   createDocumentCheck: () =>
-    function* ({ value, options }) {
+    function* ({ value, options }, notes) {
       const tools = toolsSchema.optional().safeParse(getOwnMember(options, 'tools'))
       if (typeof value !== 'string' || !tools.success) return []
       const read = yield* readTools({ openapi: value, tools: tools.data })
-      return read.ok ? [] : read.issues
+      if (!read.ok) return read.issues
+      const large = [...read.tools].filter(
+        ([, { json }]) => json.length - json.indexOf('"inputSchema":') > LARGE_SCHEMA_CHARS,
+      )
+      const names =
+        large
+          .slice(0, 10)
+          .map(([name]) => name)
+          .join(', ') + (large.length > 10 ? ' and more' : '')
+      const message = `has tools with schemas above 4 KB, whose field descriptions Codex does not pass to the model: ${names}. Put what matters into the description of the operation`
+      if (large.length > 0) notes.push({ path: '', message })
+      return []
     },
   selectFromDocument(text, options) {
     const tools = toolsSchema.optional().safeParse(getOwnMember(options, 'tools'))

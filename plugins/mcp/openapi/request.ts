@@ -7,7 +7,7 @@ import {
   normalParameterName,
   TARGET_LINE_BYTES_MAX,
 } from 'raftway/http'
-import { deref, matchPath } from 'raftway/openapi'
+import { listMedia, matchPath, type PathTemplate } from 'raftway/openapi'
 import { encodeHeaderValue, HttpHeaders, type ReadonlyHeaders } from 'raftway/plugin'
 import { bareType, FORMS, splitPath, textIn } from './operations.ts'
 import { LONG_INTEGER, withAlternatives, withLongIntegers } from './schemas.ts'
@@ -62,7 +62,10 @@ export function buildRequest(
     const fixedNames = [...new URLSearchParams(fixed).keys()].map(normalParameterName)
     const isReserved = (name: string): boolean =>
       catalog.isReserved('query', name) || fixedNames.includes(normalParameterName(name))
-    const query = [fixed, encodePairs(pairs, TARGET_LINE_BYTES_MAX, isReserved)]
+    const whole = at('querystring').map(([parameter, value]) =>
+      wholeQuery(parameter, value, catalog.root, isReserved),
+    )
+    const query = [fixed, encodePairs(pairs, TARGET_LINE_BYTES_MAX, isReserved), ...whole]
       .filter(Boolean)
       .join('&')
     const own = at('header')
@@ -93,11 +96,36 @@ function tooLong(): Error {
   return new BadArguments('The arguments are too long. Send fewer or shorter values.')
 }
 
-/** A parameter with `content` is one text, whatever its structure. */
-function serializeContent({ content }: JsonObject, value: unknown): unknown {
+/** A parameter with `content` is one text, unless it is a form that makes up the whole query. */
+function serializeContent({ content, in: place }: JsonObject, value: unknown): unknown {
   const [type] = Object.keys(asObject(content))
-  if (type === undefined) return value
+  if (type === undefined || (place === 'querystring' && FORMS.includes(bareType(type))))
+    return value
   return isJsonType(bareType(type)) ? JSON.stringify(value) : formatValue(value)
+}
+
+/** Encodes a parameter with `in: querystring` (OpenAPI 3.2). */
+function wholeQuery(
+  parameter: JsonObject,
+  value: unknown,
+  root: JsonObject,
+  isReserved: (name: string) => boolean,
+): string {
+  if (!isRecord(value))
+    return encodePairs([[formatValue(value), []]], TARGET_LINE_BYTES_MAX, isReserved).slice(0, -1)
+  const { encoding } = listMedia(root, parameter)[0]?.[1] ?? {}
+  return encodePairs(encodedFields(value, encoding, root), TARGET_LINE_BYTES_MAX, isReserved)
+}
+
+function* encodedFields(form: JsonObject, encoding: unknown, root: JsonObject): Generator<Pair> {
+  for (const [name, value] of Object.entries(form)) {
+    const { style, explode, contentType } = asObject(getOwnMember(encoding, name))
+    if (style !== undefined || explode !== undefined)
+      yield* queryPairs({ name, style, explode }, value, root)
+    else if (typeof contentType === 'string' && isJsonType(bareType(contentType)))
+      yield [name, [JSON.stringify(value)]]
+    else yield* formPairs({ [name]: value })
+  }
 }
 
 function isRecord(value: unknown): value is JsonObject {
@@ -129,18 +157,23 @@ function buildPath(
   values: readonly (readonly [JsonObject, unknown])[],
   { paths }: Catalog,
 ): string {
-  const fill = (name: string): string => {
+  const fill = (written: string): string => {
+    const name = written.replace(/\+$/, '')
     const [{ style, explode }, value] = values.find(([each]) => each['name'] === name) ?? [{}, '']
     const parts = serializeSimple(value, explode === true, (text) => encode(checked(name, text)))
     if (parts.length === 0) checked(name, '')
     if (parts.length * name.length > TARGET_LINE_BYTES_MAX) throw tooLong()
+    if (name !== written) return parts.join('/').replaceAll('%2F', '/')
     if (style === 'label') return `.${parts.join(explode === true ? '.' : ',')}`
     if (style !== 'matrix') return parts.join()
     const start = explode === true && isRecord(value) ? ';' : `;${encode(name)}=`
     return start + parts.join(explode === true ? start : ',')
   }
-  const path = fillTemplate(splitPath(operation.path).path, fill)
-  if (values.length > 0 && isOtherOperation(path, operation.path, paths.get(operation.method)))
+  const path = fillTemplate(splitPath(operation.templates[0]).path, fill)
+  if (
+    values.length > 0 &&
+    isOtherOperation(path, operation.templates[0], paths.get(operation.method))
+  )
     throw new BadArguments(`The path ${path} belongs to another operation. Use other values.`)
   return literal(base) + path
 }
@@ -152,7 +185,7 @@ function fixedQuery(
 ): string {
   const fill = (name: string): string =>
     serializeSimple(values.find(([each]) => each['name'] === name)?.[1] ?? '', false, encode).join()
-  return fillTemplate(splitPath(operation.path).query, fill)
+  return fillTemplate(splitPath(operation.templates[0]).query, fill)
 }
 
 /** Stops as soon as the result is too long, because a template may repeat a large argument. */
@@ -193,11 +226,15 @@ function isOtherOperation(
   )
   const split = decoded.flatMap((segment) => segment.split(/[/\\]/))
   const bare = split.map((segment) => segment.replace(/;.*/s, '').trim())
+  // Routers disagree on whether a catch-all parameter can win over other parameters.
+  const mayWin = (other: PathTemplate): boolean =>
+    other.rank < (template?.rank ?? '') ||
+    (template?.catchAllAt !== null && other.catchAllAt === null)
   return [decoded, split, bare].some((segments) =>
     known?.some(
       ({ template: other }) =>
-        other.segments.length === segments.length &&
-        (segments.length !== exact.length || other.rank < (template?.rank ?? '')) &&
+        other !== template &&
+        (segments.length !== exact.length || mayWin(other)) &&
         matchPath(other, segments) !== null,
     ),
   )
@@ -275,15 +312,9 @@ function buildBody(
   }
   if (!FORMS.includes(bare)) return { type, body: formatValue(value) }
   if (!isRecord(value)) throw new BadArguments(`"${bodyArgument}" must be an object.`)
-  if (bare === 'multipart/form-data') return multipart(value, deref(root, schema))
-  const pairs = Object.entries(value)
-    .values()
-    .flatMap(([name, each]) => {
-      const { style, explode } = asObject(getOwnMember(encoding, name))
-      return style === undefined && explode === undefined
-        ? formPairs({ [name]: each })
-        : queryPairs({ name, style, explode }, each, root)
-    })
+  if (bare === 'multipart/form-data')
+    return multipart(value, withAlternatives([schema], root), root)
+  const pairs = encodedFields(value, encoding, root)
   return { type, body: encodePairs(pairs, FORM_BYTES_MAX, isMethodOverride) }
 }
 
@@ -293,15 +324,26 @@ function isMethodOverride(name: string): boolean {
 }
 
 /** Arguments are text, so files are too. */
-function multipart(value: JsonObject, schema: JsonObject | null): ReturnType<typeof buildBody> {
+function multipart(
+  value: JsonObject,
+  schemas: readonly JsonObject[],
+  root: JsonObject,
+): ReturnType<typeof buildBody> {
   const boundary = randomUUID()
+  const isBinary = ({ format, items }: JsonObject): boolean =>
+    (format ?? textIn(items, 'format')) === 'binary'
+  const members = schemas.flatMap(({ properties }) => Object.entries(asObject(properties)))
+  const files = new Map(
+    members.filter(
+      ([name, each]) => name in value && withAlternatives([each], root).some(isBinary),
+    ),
+  )
   const pairs = Object.entries(value).flatMap(([name, given]) =>
     [given].flat().map((each): Pair => [name, [formatValue(each)]]),
   )
   const parts = Array.from(bounded(pairs, FORM_BYTES_MAX, PART_HEAD_BYTES), ([name, [text]]) => {
     const quoted = `"${name.replaceAll(/["\\\r\n]/g, encode)}"`
-    const isFile = textIn(getOwnMember(schema?.['properties'], name), 'format') === 'binary'
-    const file = isFile ? `; filename=${quoted}` : ''
+    const file = files.has(name) ? `; filename=${quoted}` : ''
     return `--${boundary}\r\nContent-Disposition: form-data; name=${quoted}${file}\r\n\r\n${text}\r\n`
   })
   return {

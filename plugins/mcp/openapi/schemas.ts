@@ -1,5 +1,12 @@
 import { isObject, asObject, resolvePointer, splitPointer, type JsonObject } from 'raftway/content'
-import { deref } from 'raftway/openapi'
+import {
+  deref,
+  findSubtypes,
+  isReadOnly,
+  listSchemaParts,
+  type SubtypeUnion,
+} from 'raftway/openapi'
+import { getOrCreate } from 'raftway/util'
 import { JSON_DEPTH_MAX } from './bounds.ts'
 
 const wordSet = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/))
@@ -15,12 +22,14 @@ const NAMED = wordSet('properties patternProperties')
 export class Schemas {
   readonly #root: JsonObject
   readonly #prefix: string
+  readonly #finish: (schema: JsonObject) => JsonObject
   /** The referenced schemas, with their names. Pointers are not the keys, because one has many spellings. */
   readonly #names = new Map<unknown, string>()
   readonly #taken = new Set<string>()
 
-  /** References become `prefix` and a name in `definitions`. */
-  constructor(root: JsonObject, prefix: string) {
+  /** References become `prefix` and a name in `definitions`. `finish` is applied to each converted schema. */
+  constructor(root: JsonObject, prefix: string, finish = (schema: JsonObject) => schema) {
+    this.#finish = finish
     this.#root = root
     this.#prefix = prefix
   }
@@ -31,21 +40,23 @@ export class Schemas {
     if (!isObject(given) || depth > JSON_DEPTH_MAX) return {}
     const below = (each: unknown): JsonObject => this.convert(each, depth + 1)
     const schema: Record<string, unknown> = {}
-    const isReadOnly = (name: string): boolean =>
-      deref(this.#root, asObject(given['properties'])[name])?.['readOnly'] === true ||
-      asObject(asObject(given['properties'])[name])['readOnly'] === true
+    const isSent = (name: string): boolean =>
+      !isReadOnly(this.#root, asObject(given['properties'])[name])
     for (const [key, value] of Object.entries(given)) {
       if (PLAIN.has(key) || (key === 'additionalProperties' && value === false)) schema[key] = value
       else if (NESTED.has(key)) schema[key] = Array.isArray(value) ? value.map(below) : below(value)
       else if (NAMED.has(key)) {
-        const kept = Object.entries(asObject(value)).filter(([name]) => !isReadOnly(name))
+        const kept = Object.entries(asObject(value)).filter(([name]) => isSent(name))
         schema[key] = Object.fromEntries(kept.map(([name, each]) => [name, below(each)]))
       }
     }
     const { $ref, required, type } = given
-    const target = typeof $ref === 'string' ? resolvePointer(this.#root, $ref) : undefined
+    const target =
+      typeof $ref === 'string'
+        ? (withSubtypes(this.#root, given) ?? resolvePointer(this.#root, $ref))
+        : undefined
     if (target !== undefined) schema['$ref'] = this.#prefix + this.#assignName(target, String($ref))
-    if (Array.isArray(required)) schema['required'] = required.filter((name) => !isReadOnly(name))
+    if (Array.isArray(required)) schema['required'] = required.filter(isSent)
     else delete schema['required']
     // OpenAI's API refuses a list without `items`.
     if ([type].flat().includes('array') && !isObject(schema['items'])) {
@@ -59,7 +70,7 @@ export class Schemas {
       schema[flag] = given[flag] ? given[bound] : undefined
       if (given[flag]) delete schema[bound]
     }
-    return schema
+    return this.#finish(schema)
   }
 
   /** Converts all schemas that were referenced so far, each once, even in a cycle. Yields after each. */
@@ -81,6 +92,88 @@ export class Schemas {
     this.#taken.add(name)
     this.#names.set(target, name)
     return name
+  }
+}
+
+const RULES = wordSet(`format pattern minimum exclusiveMinimum maximum exclusiveMaximum multipleOf
+  minLength maxLength minItems maxItems uniqueItems default`)
+
+/** Repeats the rules of a schema in its description, because Codex removes these keywords before the model sees them. */
+export function withRulesInWords(schema: JsonObject): JsonObject {
+  const rules = [...RULES]
+    .filter((name) => schema[name] !== undefined)
+    .map((name) => {
+      const value = schema[name]
+      return `${name}: ${typeof value === 'string' && name !== 'default' ? value : JSON.stringify(value)}`
+    })
+  return rules.length === 0 ? schema : withRemark(schema, rules.join(', '))
+}
+
+function withRemark(schema: JsonObject, remark: string): JsonObject {
+  const { description } = schema
+  return {
+    ...schema,
+    description: typeof description === 'string' ? `${description} (${remark})` : remark,
+  }
+}
+
+/** Each member of a subtype repeats its condition. */
+const CONDITION_CHARS_MAX = 500
+const MERGED = new WeakMap<SubtypeUnion, JsonObject>()
+
+/** For a reference to a parent with a discriminator, returns one object with the members of all its subtypes. Otherwise null. */
+export function withSubtypes(root: JsonObject, reference: unknown): JsonObject | null {
+  const union = findSubtypes(root, reference)
+  return union && getOrCreate(MERGED, union, () => mergeSubtypes(root, union))
+}
+
+function mergeSubtypes(
+  root: JsonObject,
+  { anyOf: [parent, ...subtypes], discriminator }: SubtypeUnion,
+): JsonObject {
+  const { propertyName, mapping } = asObject(discriminator)
+  const tag = String(propertyName)
+  const nameOf = (pointer: unknown): string => String(pointer).split('/').at(-1) ?? ''
+  const mapped = new Map(
+    Object.entries(asObject(mapping)).map(([value, to]) => [nameOf(to), value]),
+  )
+  const valueOf = ({ $ref }: JsonObject): string => mapped.get(nameOf($ref)) ?? nameOf($ref)
+  const membersOf = ({ properties }: JsonObject) => Object.entries(asObject(properties))
+  const requiredBy = ({ required }: JsonObject): unknown => required ?? []
+  const inherited = listSchemaParts(root, parent)
+  const members = new Map(inherited.toReversed().flatMap(membersOf))
+  members.set(
+    tag,
+    withRemark(asObject(members.get(tag)), `subtypes: ${subtypes.map(valueOf).join(', ')}`),
+  )
+  // Subtypes may share parts, whose members are listed once.
+  const uses = subtypes.flatMap((subtype) =>
+    listSchemaParts(root, subtype).map((part) => ({ part, subtype })),
+  )
+  const added = [...Map.groupBy(uses, ({ part }) => part)].flatMap(([part, users]) => {
+    const condition =
+      `if ${tag} is ${users.map(({ subtype }) => valueOf(subtype)).join(' or ')}`.slice(
+        0,
+        CONDITION_CHARS_MAX,
+      )
+    const required = new Set([requiredBy(part)].flat())
+    return membersOf(part).map(([name, schema]) => ({
+      name,
+      schema: withRemark(
+        asObject(schema),
+        `${required.has(name) ? 'required' : 'only'} ${condition}`,
+      ),
+    }))
+  })
+  for (const [name, all] of Map.groupBy(added, (each) => each.name)) {
+    const anyOf = all.map(({ schema }) => schema)
+    if (!members.has(name)) members.set(name, anyOf.length === 1 ? anyOf[0] : { anyOf })
+  }
+  const { allOf: _, ...own } = deref(root, parent) ?? {}
+  return {
+    ...own,
+    properties: Object.fromEntries(members),
+    required: [...new Set(inherited.flatMap(requiredBy))],
   }
 }
 
@@ -118,13 +211,13 @@ export function withLongIntegers(
 
 /** Returns the schemas and all that they combine, with references resolved. */
 export function withAlternatives(schemas: readonly unknown[], root: JsonObject): JsonObject[] {
-  const all = new Set(schemas.map((each) => deref(root, each)).filter((each) => each !== null))
-  // The set grows while the loop runs.
-  for (const { allOf, anyOf, oneOf } of all) {
-    for (const part of [allOf, anyOf, oneOf].flat().map((each) => deref(root, each)))
-      if (part !== null) all.add(part)
-  }
-  return [...all]
+  return [
+    ...new Set(
+      schemas.flatMap((each) =>
+        listSchemaParts(root, withSubtypes(root, each) ?? each, ['allOf', 'anyOf', 'oneOf']),
+      ),
+    ),
+  ]
 }
 
 /** Matches a string that `withLongIntegers` may convert, in JSON text. */

@@ -1,8 +1,9 @@
 import { getOwnMember, asObject, type JsonObject } from 'raftway/content'
-import { deref, METHODS, readOpenApi, type OpenApi } from 'raftway/openapi'
+import { deref, listMedia, METHODS, readOpenApi, type OpenApi } from 'raftway/openapi'
 import { runToEnd } from 'raftway/util'
 import {
   allOperations,
+  operationLines,
   OTHERS,
   selectOperations,
   serverPath,
@@ -36,7 +37,7 @@ function buildDocument(openApi: OpenApi, exposed: readonly ToolOperation[]): Jso
   const { root, version } = openApi
   const schemas = new Schemas(root, '#/components/schemas/')
   const converted = exposed.map(({ parameters }) =>
-    parameters.map((each) => JSON.stringify(buildParameter(each, schemas))),
+    parameters.map((each) => JSON.stringify(buildParameter(root, each, schemas))),
   )
   // GitHub's operations share a few parameters with long descriptions.
   const repeated = [...Map.groupBy(converted.flat(), (json) => json)].filter(
@@ -86,19 +87,32 @@ function buildDocument(openApi: OpenApi, exposed: readonly ToolOperation[]): Jso
   }
 }
 
-function buildParameter(parameter: JsonObject, schemas: Schemas): JsonObject {
-  const { name, in: place, description, required, style, explode, schema, content } = parameter
-  const [type, media] = Object.entries(asObject(content))[0] ?? []
+function buildParameter(root: JsonObject, parameter: JsonObject, schemas: Schemas): JsonObject {
+  const { name, in: place, description, required, style, explode, schema } = parameter
+  const [type, media] = listMedia(root, parameter)[0] ?? []
   const described =
     type === undefined
       ? { schema: schemas.convert(schema) }
-      : { content: { [type]: { schema: schemas.convert(getOwnMember(media, 'schema')) } } }
-  return { name, in: place, description, required, style, explode, ...described }
+      : {
+          content: {
+            [type]: { schema: schemas.convert(media?.['schema']), encoding: media?.['encoding'] },
+          },
+        }
+  return {
+    name,
+    in: place,
+    description,
+    required,
+    style,
+    explode,
+    'x-catch-all': parameter['x-catch-all'] ?? getOwnMember(schema, 'x-catch-all'),
+    ...described,
+  }
 }
 
 /** The other operations whose paths the arguments of a tool could spell. Gateways refuse such arguments. */
 function findNeighbors(openApi: OpenApi, exposed: readonly ToolOperation[]): readonly string[] {
-  const lines = new Set(exposed.map(({ method, path }) => `${method} ${path}`))
+  const lines = new Set(exposed.flatMap(operationLines))
   const startOf = (line: string): string => line.replace(/\{.*/s, '').toLowerCase()
   const starts = [...new Set([...lines].filter((line) => line.includes('{')).map(startOf))]
   return allOperations(openApi).filter((line) => {

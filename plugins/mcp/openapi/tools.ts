@@ -1,6 +1,13 @@
 import { isObject, getOwnMember, asObject, type JsonObject } from 'raftway/content'
 import { classifyHeader, METHOD_OVERRIDES, normalParameterName } from 'raftway/http'
-import { compilePath, deref, readOpenApi, type PathTemplate } from 'raftway/openapi'
+import {
+  compilePath,
+  deref,
+  listMedia,
+  listSchemaParts,
+  readOpenApi,
+  type PathTemplate,
+} from 'raftway/openapi'
 import type { Issue } from 'raftway/plugin'
 import { mapInSteps } from 'raftway/util'
 import {
@@ -15,7 +22,7 @@ import {
   withHash,
   type ToolOperation,
 } from './operations.ts'
-import { Schemas } from './schemas.ts'
+import { Schemas, withRulesInWords, withSubtypes } from './schemas.ts'
 
 /** Size of the list of tools of `mcp-from-openapi`, in which each tool repeats the schemas that it uses. @limit Other plugins */
 const TOOL_LIST_BYTES_MAX = 4 * 1_024 * 1_024
@@ -123,7 +130,7 @@ function* buildTool(
   base: string,
   { root, isReserved }: Pick<Catalog, 'root' | 'isReserved'>,
 ): Generator<undefined, Tool> {
-  const schemas = new Schemas(root, '#/$defs/')
+  const schemas = new Schemas(root, '#/$defs/', withRulesInWords)
   const properties = new Map<string, JsonObject>()
   const parameters = new Map<string, JsonObject>()
   const bodyMembers = new Map<string, string>()
@@ -145,16 +152,16 @@ function* buildTool(
       textIn(parameter, each),
     )
     if (isReserved(place, name)) continue
-    const [media = parameter] = Object.values(asObject(parameter['content']))
-    const schema = {
-      ...schemas.convert(getOwnMember(media, 'schema')),
-      ...(description && { description }),
-    }
-    parameters.set(add(name, place, schema, parameter['required'] === true), parameter)
+    const { schema: given } = listMedia(root, parameter)[0]?.[1] ?? parameter
+    const schema = schemas.convert(description ? { ...asObject(given), description } : given)
+    parameters.set(
+      add(name, place, schema, place === 'path' || parameter['required'] === true),
+      parameter,
+    )
   }
   const { body, method, name } = operation
   let bodyArgument: string | null = null
-  const object = deref(root, body?.schema)
+  const object = resolveBody(root, body?.schema)
   if (body !== null && isFlat(object, properties)) {
     const { properties: members, required: needed } = schemas.convert(object)
     for (const member of Object.keys(asObject(members))) valid.add(member)
@@ -225,6 +232,13 @@ function buildHints(method: string): object {
     destructiveHint: !isReading,
     idempotentHint: isReading || method === 'PUT' || method === 'DELETE',
   }
+}
+
+/** Resolves the schema of a body. Null if that would drop members that are described beside its `$ref`. */
+function resolveBody(root: JsonObject, schema: unknown): JsonObject | null {
+  const chain = listSchemaParts(root, schema, [])
+  if (chain.some(({ $ref, properties }) => $ref && properties)) return null
+  return withSubtypes(root, chain.at(-2)) ?? deref(root, schema)
 }
 
 /** Whether the members of a body can stand beside the parameters, which models find easier. */

@@ -4,6 +4,9 @@ import { gzipSync } from 'node:zlib'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
+import type { Issue } from 'raftway/plugin'
+import { documents } from '../../openapi/options.ts'
+import { buildRequest } from '../../openapi/request.ts'
 import { selectedDocument } from '../../openapi/selected-document.ts'
 import { readTools } from '../../openapi/tools.ts'
 import { runToEnd } from '#shared/base/steps.ts'
@@ -40,7 +43,11 @@ test('a tool has the descriptions, the hints, and a schema without credentials',
     inputSchema: {
       type: 'object',
       properties: {
-        limit: { type: 'integer', exclusiveMinimum: 0, description: 'Page size' },
+        limit: {
+          type: 'integer',
+          exclusiveMinimum: 0,
+          description: 'Page size (exclusiveMinimum: 0)',
+        },
         filter: {},
         'X-Tenant': { type: 'string' },
       },
@@ -49,7 +56,7 @@ test('a tool has the descriptions, the hints, and a schema without credentials',
     annotations: { readOnlyHint: true, destructiveHint: false, idempotentHint: true },
   })
   const properties = {
-    name: { type: 'string', maxLength: 5 },
+    name: { type: 'string', maxLength: 5, description: 'maxLength: 5' },
     chip: { type: ['integer', 'null'] },
     parent: { $ref: '#/$defs/Pet' },
   }
@@ -346,4 +353,73 @@ test.each([
     options: { openapi: JSON.stringify({ ...PETS, paths: { [path]: { get } } }) },
   })
   expect(await call('read', values)).toBe(expected)
+})
+
+const SHAPE = { $ref: '#/components/schemas/Shape' }
+const QUERY_FORM = {
+  'application/x-www-form-urlencoded': {
+    schema: { type: 'object' },
+    encoding: { c: { explode: false } },
+  },
+}
+const GENERATED = JSON.stringify({
+  openapi: '3.2.0',
+  paths: {
+    '/shapes': {
+      post: {
+        operationId: 'draw',
+        requestBody: { content: { 'application/json': { $ref: '#/components/mediaTypes/Shape' } } },
+      },
+    },
+    '/search': {
+      get: {
+        operationId: 'find',
+        parameters: [{ name: 'q', in: 'querystring', required: true, content: QUERY_FORM }],
+      },
+    },
+    '/files/{p...}': { get: { operationId: 'read' } },
+    '/files/private/**': { get: {} },
+  },
+  components: {
+    mediaTypes: { Shape: { schema: SHAPE } },
+    schemas: {
+      Shape: {
+        properties: { kind: { type: 'string' } },
+        discriminator: { propertyName: 'kind', mapping: { sq: 'Square' } },
+      },
+      Square: {
+        allOf: [SHAPE],
+        required: ['side'],
+        properties: { side: { type: 'integer' }, inner: SHAPE },
+      },
+    },
+  },
+})
+
+test.each([
+  ['draw', { kind: 'sq', side: 1 }, '/shapes? {"kind":"sq","side":1}'],
+  ['find', { q: { a: 'x&y', c: [1, 2] } }, '/search?a=x%26y&c=1,2 '],
+  ['find', { q: { access_token: 'a' } }, 'cannot be set by a tool'],
+  ['read', { p: 'a/b c' }, '/files/a/b%20c? '],
+  ['read', { p: 'private/a/b' }, 'belongs to another operation'],
+  ['read', { p: 'a/../b' }, 'is part of a path'],
+])('the tool %s of a generated document turns %j into %s', (name, given, expected) => {
+  const reduced = selectedDocument(GENERATED, [name])?.text ?? ''
+  expect(listOf(reduced, [name])).toEqual(listOf(GENERATED, [name]))
+  const catalog = runToEnd(readTools({ openapi: reduced, tools: [name] }))
+  if (!catalog.ok) throw new Error('the document is invalid')
+  const [sent] = Array.from(catalog.tools.values(), (tool) => buildRequest(tool, given, catalog))
+  expect(
+    typeof sent === 'object' ? `${sent.path}?${sent.query} ${sent.body.toString()}` : sent,
+  ).toContain(expected)
+})
+
+test('a tool with a large schema gets a note', () => {
+  const parameters = [{ name: 'q', in: 'query', description: 'a'.repeat(5_000) }]
+  const value = JSON.stringify({ openapi: '3.1.0', paths: { '/a': { get: { parameters } } } })
+  const notes: Issue[] = []
+  Array.from(
+    documents.createDocumentCheck?.()({ value, isSchema: false, options: {} }, notes) ?? [],
+  )
+  expect(notes[0]?.message).toMatch(/above 4 KB.*get_a/)
 })

@@ -58,7 +58,7 @@ const SOURCES: Readonly<Record<string, SourceEntry>> = {
     load: async () => (await import('./api-umbrella/import.ts')).importApiUmbrella,
   },
   tyk: {
-    files: /(?:\.json|(?:^|\/)tyk[^/]*\.conf)$/i,
+    files: /(?:\.json|\.ya?ml|(?:^|\/)tyk[^/]*\.conf)$/i,
     load: async () => (await import('./tyk/import.ts')).importTyk,
   },
   openapi: {

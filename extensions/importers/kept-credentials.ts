@@ -26,7 +26,7 @@ export function keptCredentialNotes(definitions: readonly ImportedDefinition[]):
 }
 
 /** The credentials that these plugins verify and forward, as the user knows them. */
-function keptBy(plugins: object | null): readonly string[] {
+export function keptBy(plugins: object | null): readonly string[] {
   const { verified, schemes } = withIdentityHeaders(NO_IDENTITY_HEADERS, plugins)
   return [
     ...verified.map((name) => `the header ${name}`),

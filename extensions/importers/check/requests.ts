@@ -4,7 +4,7 @@ import type { PatternSpec } from '#shared/schemas/pattern.ts'
 import { DEFAULT_GROUP, hasGroup } from '#shared/base/groups.ts'
 import { isObject, type JsonObject } from '#shared/text/json.ts'
 import { compileRegex } from '#shared/routing/compile/regex.ts'
-import { parseRegex, type Alternatives, type RegexTerm } from '#shared/text/regex-syntax.ts'
+import { exampleOfRegex } from '../parts/regex-example.ts'
 
 /** A read-only request to send to both gateways. */
 export type CheckRequest = {
@@ -184,41 +184,10 @@ function wrongCredentials(plugins: JsonObject, request: CheckRequest): CheckRequ
   return isObject(token) ? withHeader('Authorization', `Bearer ${WRONG}`) : null
 }
 
-/** The characters that an example prefers within a class. */
-const LIKELY = 'a1/-_.A '
-const ESCAPES: Readonly<Record<string, string>> = { d: '1', w: 'a', s: ' ', D: 'a', W: '-', S: 'a' }
-const REPETITIONS_MAX = 100
-
 /** Returns a short path that a regular expression matches, or null if none was found. */
 export function pathFor(source: string): string | null {
   const compiled = compileRegex(source)
   if (!compiled.ok) return null
-  const path = generateExample(parseRegex(source)).replace(/^\/?/, '/')
+  const path = exampleOfRegex(source).replace(/^\/?/, '/')
   return !/[\s?#]/.test(path) && compiled.regex.test(path) ? path : null
-}
-
-/** Chooses the first alternative and the fewest repetitions everywhere. */
-function generateExample([terms = []]: Alternatives): string {
-  return terms.map(exampleOfTerm).join('')
-}
-
-function exampleOfTerm(term: RegexTerm): string {
-  const { source } = term
-  switch (term.type) {
-    case 'group':
-      return generateExample(term.alternatives)
-    case 'repeat':
-      return exampleOfTerm(term.of).repeat(Math.min(term.min, REPETITIONS_MAX))
-    case 'escape':
-      return /^\\[AzZbB]/.test(source) ? '' : (ESCAPES[source.slice(1)] ?? source.slice(1))
-    case 'class': {
-      const compiled = compileRegex(source)
-      const candidates = (LIKELY + source.replace(/^\[\^?/, '')).split('')
-      return candidates.find((each) => compiled.ok && compiled.regex.test(each)) ?? ''
-    }
-    case 'any':
-      return 'a'
-    default:
-      return term.type === 'literal' ? source : ''
-  }
 }

@@ -2,6 +2,7 @@ import { stringify } from 'yaml'
 import type { PluginSet, PluginsOrOff } from '#shared/registry/schema.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
+import { keptBy } from '../kept-credentials.ts'
 import type { Names } from '../parts/names.ts'
 import { refusal } from '../parts/refusal.ts'
 import { PLACE, type ImportedComment, type ImportedDefinition } from '../source.ts'
@@ -25,16 +26,26 @@ export type ApiDraft = {
 
 const PREFIX_FIELD = 'X-Forwarded-Prefix'
 
-/** Writes an API for each service, and one more where its routes have other hosts. */
+/**
+ * Writes an API for each service, and one more where its routes have other hosts or forward other credentials. Within one API, only the
+ * routes that verify a credential would forward it.
+ */
 export function buildApis(entries: readonly Entry[], names: Names): readonly ApiDraft[] {
   const services = Map.groupBy(entries, ({ plan: { route } }) => (route.service ?? route).place)
   return [...services.values()].flatMap((ofService) => {
     const routes = Map.groupBy(ofService, (entry) => routeKey(entry))
-    const apis = Map.groupBy([...routes.values()], (alike) => JSON.stringify(hostsInOrder(alike)))
-    return Array.from(apis, ([hosts, groups], at) => {
+    // A quota counts for each API, so a split would multiply it.
+    const hasQuota = ofService.some(({ plan }) => plan.draft.plugins.quota !== undefined)
+    const apis = Map.groupBy([...routes.values()], (alike) =>
+      JSON.stringify([
+        hostsInOrder(alike),
+        hasQuota || keptBy(alike[0]?.plan.draft.plugins ?? null),
+      ]),
+    )
+    return Array.from(apis.values(), (groups, at) => {
       const first = groups.flatMap(([entry]) => entry ?? [])
       const name = names.allocate(formatTitle(first, apis.size > 1 && at > 0), 'api')
-      return buildApi(name, JSON.parse(hosts) as string[], first)
+      return buildApi(name, hostsInOrder(groups[0] ?? []), first)
     })
   })
 }

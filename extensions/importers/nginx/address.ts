@@ -101,7 +101,8 @@ type Site = { readonly known: RequestFacts; readonly place: string }
 
 /** Reads the address of `return 301 ADDRESS`. `captured` are the groups that it may reference. Null: it is not a valid address. */
 export function redirectTo(value: Value, captured: Expression | null, site: Site): Redirect | null {
-  const { origin, rest } = splitOrigin(writtenValue(value))
+  // Clients ignore white space around the value of a header.
+  const { origin, rest } = splitOrigin(writtenValue(value).trim())
   if (origin === '' && !rest.startsWith('/') && !/^\$(?:request_)?uri/.test(rest)) return null
   const isSame = /^\$(?:request_uri|uri(?:\$is_args\$args)?)$/.test(rest)
   if (isSame && resolveOrigin(origin, site) === 'https') return { type: 'https' }

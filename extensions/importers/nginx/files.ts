@@ -51,7 +51,9 @@ export function filesPiece(serving: ServeDecision): Piece {
   const last = args.at(-1) ?? '=404'
   const [base] = closest(scope, 'root', 'alias')
   const names =
-    tried?.args.slice(0, -1).filter((name) => !NO_FILE.test(name)) ??
+    tried?.args
+      .slice(0, -1)
+      .filter((name, at) => !NO_FILE.test(name) && !isRepeatedBy(name, args[at + 1])) ??
     (base === undefined ? [] : ['$uri', '$uri/'])
   const own =
     base === undefined || hasHandler || names.length === 0 ? null : existing(serving, base, names)
@@ -70,6 +72,11 @@ export function filesPiece(serving: ServeDecision): Piece {
   const fallback = own === null ? null : findSingleFile(next, own, serving, place)
   if (own === null || fallback === null) return followedBy(own, next, serving, place)
   return { ...own, plugins: { ...own.plugins, files: { ...own.plugins.files, fallback } } }
+}
+
+/** `/a$is_args$args` is the file `/a` without a query, and no file with one. So it has no effect directly before `/a`. */
+function isRepeatedBy(name: string, next: string | undefined): boolean {
+  return name !== next && name.replace(/(?:\$is_args|\?)\$(?:args|query_string)$/, '') === next
 }
 
 /** `names`: the files that `try_files` looks for. */
@@ -97,6 +104,10 @@ function existing(serving: ServeDecision, base: Directive, names: readonly strin
   remarks.note(
     `start gateways with --files ${root}=${dir.replace(/(?<=.)\/$/, '')}; files whose names begin with a dot are not served`,
   )
+  if (names.some((name) => /\$\{?uri\}?\/./.test(name)))
+    remarks.note(
+      `${place}: a request for a folder without a trailing slash now gets 301 to the path with one, where nginx served the index`,
+    )
   const [listing] = closest(scope, 'autoindex')
   if (listing?.args[0] === 'on') remarks.changed(listing.place, 'Raftway does not list folders')
   const isPrecompressed = ['gzip', 'brotli', 'zstd'].some((coding) =>

@@ -6,7 +6,7 @@ import { CERTIFIED_CLIENTS, readCertificates } from './certificates.ts'
 import { readConfig } from './read/config.ts'
 import { buildDefinitions } from './definitions.ts'
 import { convertErrors } from './errors.ts'
-import { readServer } from './read/listeners.ts'
+import { readServer, type ServerBlock } from './read/listeners.ts'
 import type { Directive } from './read/parse.ts'
 import { readZone } from './protection.ts'
 import { Remarks } from '../parts/remarks.ts'
@@ -27,9 +27,16 @@ export function importNginx(input: ImportInput): ImportOutput {
     null,
     directives.filter(({ name }) => name !== 'server'),
   )
-  const servers = directives
+  const all = directives
     .filter(({ name }) => name === 'server')
     .map((directive) => readServer(directive, outer))
+  const servers = all.filter((server) => {
+    if (!isStatusServer(server, all)) return true
+    remarks.note(
+      `${server.directive.place}: the server for stub_status is left out. Gateways serve /metrics on their status port`,
+    )
+    return false
+  })
   if (servers.length === 0) throw new ImportFault(input.files[0]?.name ?? '', 'has no `server`')
   const read = (name: string): string | undefined => input.read(name)
   const certificates = readCertificates(servers, read, remarks)
@@ -51,6 +58,25 @@ export function importNginx(input: ImportInput): ImportOutput {
     losses: remarks.losses,
     notes: remarks.notes,
   }
+}
+
+/** Whether a server has ports of its own, and serves nothing but `stub_status` and errors. */
+function isStatusServer(server: ServerBlock, all: readonly ServerBlock[]): boolean {
+  const { block } = server.directive
+  const isStatus = (each: Directive): boolean =>
+    each.block?.some(({ name }) => name === 'stub_status') === true
+  const servesNothing = ({ name, args, block: inner }: Directive): boolean =>
+    name === 'location'
+      ? (inner ?? []).every(servesNothing)
+      : /^(?:listen|server_\w+|allow|deny|\w+_log)$/.test(name) ||
+        (name === 'return' && Number(args[0]) >= 400)
+  const taken = all.flatMap((other) =>
+    other === server ? [] : other.ports.map(({ port }) => port),
+  )
+  if (taken.length === 0 || server.ports.some(({ port }) => taken.includes(port))) return false
+  return (
+    block?.some(isStatus) === true && block.every((each) => isStatus(each) || servesNothing(each))
+  )
 }
 
 function readSharedSettings(

@@ -1,6 +1,7 @@
 import { LineCounter, parseDocument } from 'yaml'
+import { deref, listPathOperations } from 'raftway/openapi'
 import { describeError } from '#shared/base/errors.ts'
-import { isObject, getOwnMember, resolvePointer, type JsonObject } from '#shared/text/json.ts'
+import { isObject, getOwnMember, type JsonObject } from '#shared/text/json.ts'
 import { withoutSource, yamlFaults } from '#shared/text/yaml-message.ts'
 import { ImportFault, type ImportInput } from '../source.ts'
 
@@ -28,13 +29,11 @@ export type Operation = {
   readonly isLost?: boolean
 }
 
-const METHODS = ['get', 'put', 'post', 'delete', 'options', 'head', 'patch', 'trace']
-/** A longer chain of references is treated as a cycle. */
-const REFERENCES_MAX = 32
+const ANY_METHOD = 'x-amazon-apigateway-any-method'
 const ALIASES_MAX = 1_000
 
 /** Reads JSON or YAML. Throws ImportFault for anything else. */
-function parseText(name: string, text: string): unknown {
+export function parseText(name: string, text: string): unknown {
   if (/^\s*\{\s*["}]/.test(text)) {
     try {
       return JSON.parse(text)
@@ -97,17 +96,12 @@ export function followed(
   { name, root }: Pick<ApiDocument, 'name' | 'root'>,
   input: Pick<ImportInput, 'read' | 'document'>,
 ): JsonObject | null {
-  let here: { name: string; root: unknown } = { name, root }
-  let found = value
-  for (let hops = 0; hops < REFERENCES_MAX; hops++) {
-    if (!isObject(found)) return null
-    const ref = found['$ref']
-    if (typeof ref !== 'string') return found
-    const [file = '', pointer = ''] = ref.split('#', 2)
-    if (file !== '') here = fileAt(file, here.name, input)
-    found = resolvePointer(here.root, `#${pointer}`)
-  }
-  return null
+  let from = name
+  return deref(root, value, (file) => {
+    const opened = fileAt(file, from, input)
+    from = opened.name
+    return opened.root
+  })
 }
 
 function fileAt(
@@ -137,25 +131,14 @@ export function schemeAt(
   return { scheme: isObject(scheme) ? scheme : {}, place: placeOf(`${list}.${name}`) }
 }
 
-/** Returns the operations below a path, in the order of the document. `item` is the object of the path. */
+/** Returns the operations below a path. `item` is the object of the path. */
 export function listOperations(
   path: string,
   item: JsonObject,
   { placeOf, version }: ApiDocument,
 ): readonly Operation[] {
-  const place = `paths.${path}`
-  const found = Object.entries(item).flatMap(([name, value]): Operation[] => {
-    const isQuery = name === 'query' && version === '3.2'
-    const isAny = name === 'x-amazon-apigateway-any-method'
-    if (!isObject(value) || !(METHODS.includes(name) || isQuery || isAny)) return []
-    const method = isAny ? null : name.toUpperCase()
-    return [{ path, item, value, method, place: placeOf(`${place}.${name}`) }]
-  })
-  const more = version === '3.2' ? getOwnMember(item, 'additionalOperations') : undefined
-  const others = Object.entries(isObject(more) ? more : {}).flatMap(([method, value]) =>
-    isObject(value)
-      ? [{ path, item, value, method, place: placeOf(`${place}.additionalOperations.${method}`) }]
-      : [],
+  const any = { method: null, field: ANY_METHOD, value: item[ANY_METHOD] }
+  return [...listPathOperations(item, version), any].flatMap(({ method, field, value }) =>
+    isObject(value) ? { path, item, value, method, place: placeOf(`paths.${path}.${field}`) } : [],
   )
-  return [...found, ...others]
 }

@@ -1,3 +1,4 @@
+import { deref, listParameters, listTemplates } from 'raftway/openapi'
 import { Remarks } from '../parts/remarks.ts'
 import { methodSchema } from '#shared/schemas/common.ts'
 import { isObject, getOwnMember, asObject, type JsonObject } from '#shared/text/json.ts'
@@ -93,7 +94,7 @@ function withoutClashes(
   return { served: left, clashes }
 }
 
-/** The operations of all paths. If several paths are indistinguishable, only the first is used. */
+/** The operations of all paths. If several are indistinguishable, only the first is used. */
 function listedOperations(
   document: ApiDocument,
   input: ImportInput,
@@ -105,26 +106,26 @@ function listedOperations(
     if (!path.startsWith('/')) return []
     const place = document.placeOf(`paths.${path}`)
     const item = followed(value, document, input)
-    const shape = routePath('', path)?.shape ?? path
-    const other = shapes.get(shape)
-    shapes.set(shape, other ?? path)
-    const text =
-      routePath('', path) === null
-        ? 'the braces in this path do not match'
-        : item === null
-          ? `${toText(getOwnMember(value, '$ref')) || 'it'} leads to no path`
-          : other === undefined
-            ? null
-            : `its requests cannot be distinguished from those to ${other}`
-    if (text === null && item !== null) {
-      return listOperations(path, item, document).filter((operation) => {
-        const isValid = methodSchema.safeParse(operation.method ?? 'GET').success
-        if (!isValid)
+    const shape = routePath('', path)?.shape
+    if (shape !== undefined && item !== null) {
+      return listOperations(path, item, document).flatMap((operation) => {
+        if (!methodSchema.safeParse(operation.method ?? 'GET').success) {
           faults.push({ place: operation.place, text: 'routes support only upper-case methods' })
-        return isValid
+          return []
+        }
+        const key = `${operation.method} ${shape}`
+        const other = shapes.get(key)
+        shapes.set(key, other ?? path)
+        if (other === undefined) return operation
+        faults.push({ place, text: `its requests cannot be distinguished from those to ${other}` })
+        return { path, method: null, item: {}, value: {}, place, isLost: true }
       })
     }
-    faults.push({ place, text: text ?? '' })
+    const text =
+      shape === undefined
+        ? 'the braces in this path do not match'
+        : `${toText(getOwnMember(value, '$ref')) || 'it'} leads to no path`
+    faults.push({ place, text })
     return [{ path, method: null, item: {}, value: {}, place, isLost: true }]
   })
   return { operations, faults }
@@ -134,19 +135,27 @@ function listedOperations(
 function readPlain(
   document: ApiDocument,
   operations: readonly Operation[],
-  { options }: Pick<ImportInput, 'options'>,
+  input: ImportInput,
 ): DocumentReader {
+  const keyOf = (method: string | null, path: string): string =>
+    `${method} ${routePath('', path)?.shape}`
+  const described = new Set(operations.map(({ method, path }) => keyOf(method, path)))
   const losses: Fault[] = []
   const served = operations.flatMap((operation): ConvertedOperation[] => {
     if (operation.isLost === true) return []
-    const { address, fault, path: base } = resolveServer(document, operation, options)
-    const path = routePath(base, operation.path)
-    if (path === null) return []
+    const { address, fault, path: base } = resolveServer(document, operation, input.options)
+    const { method } = operation
+    const parameters = listParameters(operation, (each) => deref(document.root, each))
+    const paths = listTemplates(operation.path, [...parameters.values()])
+      .filter(
+        (each, at) => at === 0 || each === operation.path || !described.has(keyOf(method, each)),
+      )
+      .flatMap((each) => routePath(base, each) ?? [])
     const ofKong = kongPlugins(document, operation)
     losses.push(...(fault === null ? [] : [fault]), ...ofKong)
     const upstream = address === null ? null : buildUpstream(address)
     const refusedFor = fault?.place ?? ofKong[0]?.place
-    return [{ path, method: operation.method, upstream, plugins: {}, refusedFor }]
+    return paths.map((path) => ({ path, method, upstream, plugins: {}, refusedFor }))
   })
   return { served, plugins: {}, losses, notes: notesOn(document, operations) }
 }

@@ -1,3 +1,4 @@
+import { canonicalPath } from 'raftway/openapi'
 import { parameterName } from '#shared/routing/match/query-parameters.ts'
 
 /** A document path in the form that a route uses. */
@@ -17,11 +18,13 @@ type Piece = { readonly text: string } | { readonly name: string; readonly isRes
 /** Returns the path of a route for `base` and a path template. Null: the template is malformed. */
 export function routePath(base: string, template: string): RoutePath | null {
   // Some documents tell operations apart by a fragment, which no request has.
-  const [path = '', ...query] = template.replace(/#.*/, '').split('?')
+  const [path = '', ...query] = canonicalPath(template).replace(/#.*/, '').split('?')
   const pieces = splitPath(base, path)
   if (pieces === null) return null
   const conditions = parseQuery(query.join('?'))
-  const shape = pieces.map((piece) => ('text' in piece ? piece.text : '{}')).join('')
+  const shape = pieces
+    .map((piece) => ('text' in piece ? piece.text : piece.isRest ? '{+}' : '{}'))
+    .join('')
   const more = {
     shape: `${shape}?${JSON.stringify(conditions)}`,
     ...(conditions !== undefined && { query: conditions }),
@@ -45,9 +48,7 @@ function splitPath(base: string, path: string): readonly Piece[] | null {
   if (!isClean) return null
   const pieces = parts.map((text, at): Piece => {
     if (at % 2 === 0) return { text: at === 0 ? base + text : text }
-    // `{path=**}` for Google's gateway, `{path+}` for Amazon's, `{+path}` in RFC 6570.
-    const isRest = /=\*\*$|\+$|^\+/.test(text)
-    return { name: text.replace(/=\*+$/, '').replaceAll(/^[+/]|[+*]$/g, ''), isRest }
+    return { name: text.replace(/\+$/, ''), isRest: text.endsWith('+') }
   })
   return pieces.filter((piece) => !('text' in piece) || piece.text !== '')
 }

@@ -8,7 +8,8 @@ const LOGIN = { plugins: [{ name: 'basic-auth', config: { hide_credentials: fals
 const HIDDEN = { plugins: [{ name: 'basic-auth', config: { hide_credentials: true } }] }
 
 test.each([
-  [LOGIN, {}, true],
+  [{ plugins: [...LOGIN.plugins, { name: 'rate-limiting', config: { year: 9 } }] }, {}, true],
+  [LOGIN, {}, false],
   [LOGIN, LOGIN, false],
   [HIDDEN, {}, false],
 ])('an import notes if a route loses a credential: %j beside %j', async (admin, open, isNoted) => {

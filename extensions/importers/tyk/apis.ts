@@ -13,6 +13,7 @@ import {
 import { classicApi } from './classic/classic.ts'
 import type { Context } from './context.ts'
 import { isGuard } from './routes/routes.ts'
+import { hasSample } from './routes/region.ts'
 import { EndpointPath } from './routes/endpoint-path.ts'
 import { errorsFor, EXPIRED_VERSION, refusedWith, UNKNOWN_VERSION } from './errors.ts'
 import type { Field } from './field.ts'
@@ -227,11 +228,11 @@ function readApi(field: Field, context: Context): TykApi {
   }
   const unreadable = api.versions
     .flatMap(({ endpoints }) => endpoints)
-    .filter(({ path }) => !path.isReadable)
+    .filter(({ path, effect }) => !path.isReadable || (effect.type !== 'block' && !hasSample(path)))
   for (const { field: at, path } of unreadable) {
     context.remarks.lost(
       at,
-      `${path.source} is not a valid RE2 expression. The API responds with 503`,
+      `${path.source} ${path.isReadable ? 'cannot be converted to a route' : 'is not a valid RE2 expression'}. The API responds with 503`,
     )
   }
   const refusals = [
@@ -350,8 +351,33 @@ function buildApi(draft: Draft, name: string, { files, context, inner }: SharedI
       `paths that contain two endpoints, such as ${path.source} and another one, respond with 503: there are too many to combine. Begin the paths of endpoints with ^`,
     )
   }
+  if (api.refusals.length === 0) reportUnusedRewrites(version.endpoints, made, context)
   if (!context.input.options.keepErrors) return made
   return makeApi({ ...unit, errors: buildErrors(made, version.endsAt, context.nowMs) })
+}
+
+/** Sample paths decide which routes get a rewrite, and they can miss the paths that both its endpoint and its expression match. */
+function reportUnusedRewrites(
+  endpoints: readonly Endpoint[],
+  { routes }: MadeApi,
+  { remarks }: Context,
+): void {
+  const used = new Set(routes.map(({ route }) => route.rewrite?.regex))
+  for (const { effect, field, path } of endpoints) {
+    if (effect.type !== 'rewrite' || effect.rewrites.some(({ rewrite }) => used.has(rewrite.regex)))
+      continue
+    // Tyk does not rewrite a request that it blocks or mocks either.
+    if (
+      endpoints.some(
+        (other) => other.path.source === path.source && /block|reply/.test(other.effect.type),
+      )
+    )
+      continue
+    remarks.lost(
+      field,
+      'the rewrite is left out: no path was found to which it applies. If there is one, add a route with `rewrite`',
+    )
+  }
 }
 
 /** A check whose path may begin within a segment cannot always be combined with the expressions of other paths. */

@@ -1,4 +1,5 @@
 import { describeError } from '#shared/base/errors.ts'
+import { parseText } from '../openapi/document.ts'
 import { ImportFault, type ImportInput } from '../source.ts'
 import { Field } from './field.ts'
 import type { Session } from './callers/keys.ts'
@@ -29,9 +30,13 @@ export function readFiles({ files, isFolder, env }: ImportInput, remarks: Remark
   for (const { name, text } of files) {
     // Tyk writes some definitions twice. The OpenAPI form is more complete.
     if (names.has(name.replace(/(?:\.json)?$/, '-oas.json'))) continue
+    const isYaml = /\.ya?ml$/i.test(name)
+    // A folder may also have YAML for other programs, such as Compose or Helm.
+    if (isFolder === true && isYaml && !text.includes('x-tyk-api-gateway')) continue
     // A body template is not JSON, regardless of its name.
-    if (isFolder === true && text.includes('{{') && !TYK_WORDS.test(text)) continue
-    const field = new Field(parsed(name, filledIn(text, env)), isFolder === true ? name : '')
+    if (isFolder === true && !isYaml && text.includes('{{') && !TYK_WORDS.test(text)) continue
+    const value = (isYaml ? parseText : parsed)(name, filledIn(text, env))
+    const field = new Field(value, isFolder === true ? name : '')
     const kind = classifyFile(name, field)
     if (kind === 'conf') conf = field
     if (kind === 'definitions') definitions.push(...definitionsIn(field))
@@ -84,10 +89,13 @@ function filledIn(text: string, env: ImportInput['env']): string {
       const value = env[name]
       return value === undefined ? whole : written(value)
     })
-    .replaceAll(/"env:\/\/([^"]+)"/g, (whole, name: string) => {
-      const value = env[name]
-      return value === undefined ? whole : `"${written(value)}"`
-    })
+    .replaceAll(
+      /"env:\/\/([^"]+)"|(?<=: )'?env:\/\/(\w+)'?$/gm,
+      (whole, inJson?: string, inYaml?: string) => {
+        const value = env[inJson ?? inYaml ?? '']
+        return value === undefined ? whole : `"${written(value)}"`
+      },
+    )
 }
 
 /** Members that do nothing here, so their variables are not needed. */

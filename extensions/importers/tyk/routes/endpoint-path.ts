@@ -8,6 +8,8 @@ export type PathReading = {
   /** `/users` must end the path. */
   readonly isSuffix: boolean
   readonly ignoresCase: boolean
+  /** The text is an expression already, in which `{3}` is not a parameter. */
+  readonly isExpression?: true
 }
 
 /** The part of a path between two slashes. */
@@ -49,7 +51,7 @@ export class EndpointPath {
   readonly #known = new Map<string, boolean>()
 
   constructor(source: string, reading: PathReading, listenPath: string) {
-    const prepared = preparedExpression(source, reading)
+    const prepared = reading.isExpression ? source : preparedExpression(source, reading)
     const withoutStart = prepared.replace(/^\^/, '')
     const isEnded = /(?<!\\)\$$/.test(withoutStart)
     const body = isEnded ? withoutStart.slice(0, -1) : withoutStart

@@ -1,5 +1,6 @@
 import type { RouteSpec } from '#shared/definitions/api.ts'
 import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
+import { exampleOfRegex, SEGMENT_CHARS } from '../../parts/regex-example.ts'
 import { isAnySegment, textSegment, type EndpointPath, type Segment } from './endpoint-path.ts'
 
 /** The paths that one route matches. */
@@ -138,7 +139,12 @@ function beginning(start: string, isDeep: boolean): Segment {
  * region such as `/books/{id}`.
  */
 export function generateSamples(region: Region): readonly [string, ...string[]] {
-  const usual = samplesWith(region, generateSample)
+  const variants = region.segments.map(listVariants)
+  const length = Math.max(1, ...variants.map((texts) => texts.length)) - 1
+  const varied = Array.from({ length }, (_, at) =>
+    variants.map((texts) => `/${texts[at + 1] ?? texts[0]}`).join(''),
+  )
+  const usual = [...samplesWith(region, generateSample), ...varied] as const
   if (!region.segments.some(({ isDeep }) => isDeep)) return usual
   const spanning = (segment: Segment): string => {
     const compiled = compileRegex(`^(?:${segment.source})$`)
@@ -174,25 +180,33 @@ function generateSample({ text, source, start }: Segment): string {
   if (text !== null) return text
   if (start !== undefined) return `${start}${OTHER}`
   const compiled = compileRegex(`^(?:${source})$`)
+  if (!compiled.ok) return OTHER
+  const example = exampleOfRegex(source)
   // The default samples might match other endpoints by accident.
-  const first = source.startsWith('[^/]*') ? written(source) : OTHER
-  return (
-    (compiled.ok ? [first, ...SAMPLES, written(source)].find(compiled.regex.test) : undefined) ??
-    OTHER
-  )
+  const first = source.startsWith('[^/]*') ? `~${example}` : OTHER
+  return [first, ...SAMPLES, example].find(compiled.regex.test) ?? OTHER
 }
 
-/** Generates a match for a simple expression: `[A-Z]{2}-\d+` gives `AA-1`. */
-function written(source: string): string {
-  return source
-    .replace(/^\[\^\/\]\*/, '~')
-    .replaceAll(/\\d/g, '1')
-    .replaceAll(/\\w/g, 'a')
-    .replaceAll(/\[([^\]^])[^\]]*\]/g, '$1')
-    .replaceAll(/(.)\{(\d+)(?:,\d*)?\}/g, (_, char: string, count: string) =>
-      char.repeat(Number(count)),
-    )
-    .replaceAll(/[()+?*\\]|\|.*/g, '')
+/** Whether a matching sample was found for an endpoint. Without one, no route would get its settings. */
+export function hasSample({ meant }: EndpointPath): boolean {
+  const region: Region = { segments: meant, end: 'text' }
+  return isLiteral(region) || generateSamples(region).some((sample) => contains(region, sample))
+}
+
+const VARIANTS = new WeakMap<Segment, readonly string[]>()
+
+/** Returns unlike texts that a segment matches, so that a rule for `\D+` or `[^.]+` does not seem to cover all of `{id}`. */
+function listVariants(segment: Segment): readonly string[] {
+  const known = segment.text === null ? VARIANTS.get(segment) : [segment.text]
+  if (known !== undefined) return known
+  const compiled = compileRegex(`^(?:${segment.source})$`)
+  const matches = (text: string): boolean => compiled.ok && compiled.regex.test(text)
+  const usual = generateSample(segment)
+  const longest = usual + SEGMENT_CHARS.filter((char) => matches(usual + char)).join('')
+  const words = segment.source.includes('|') ? (segment.source.match(/[\w-]+/g) ?? []) : []
+  const variants = [...new Set([usual, ...[longest, '9', 'z', '.', ...words].filter(matches)])]
+  VARIANTS.set(segment, variants)
+  return variants
 }
 
 /** Whether a path is in the region. */

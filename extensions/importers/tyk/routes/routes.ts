@@ -5,7 +5,7 @@ import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
 import { CLOSED, REFUSE } from '../common-plugins.ts'
 import type { Endpoint, Plugins } from '../model.ts'
 import { blockedPaths } from './blocked-paths.ts'
-import { EndpointPath } from './endpoint-path.ts'
+import { EndpointPath, isAnySegment } from './endpoint-path.ts'
 import { methodsAt, outcomeAt, type Outcome, type Rules, type Samples } from './outcomes.ts'
 import {
   contains,
@@ -132,21 +132,41 @@ function isMissing(endpoint: Endpoint, { groups }: RouteRegion): boolean {
 
 /** Returns the region of the listen path, then those of endpoints, of their rewrites, and of paths that policies name. */
 function allRegions({ listen, listenPath, endpoints, ruled }: ServedPaths): readonly Region[] {
-  const reading = { isPrefix: false, isSuffix: false, ignoresCase: false }
-  const paths = endpoints.flatMap(({ path, effect }) => {
-    if (effect.type === 'block') return []
-    const rewrites = effect.type === 'rewrite' ? effect.rewrites : []
-    const expressions = new Set(rewrites.map(({ rewrite }) => rewrite.regex ?? ''))
-    return [path, ...Array.from(expressions, (each) => new EndpointPath(each, reading, listenPath))]
-  })
   const found = new Map([[regionId(listen), listen]])
   const regions = [
-    ...[...paths, ...ruled].flatMap((path) => findRegions(path, listen)),
+    ...endpoints.flatMap((each) => regionsOfEndpoint(each, listen, listenPath)),
+    ...ruled.flatMap((path) => findRegions(path, listen)),
     ...endpoints.filter(isGuard).flatMap(({ path }) => findWiderRegions(path, listen)),
   ]
   for (const region of regions)
     if (!found.has(regionId(region))) found.set(regionId(region), region)
   return [...found.values()]
+}
+
+function regionsOfEndpoint(
+  { path, effect }: Endpoint,
+  listen: Region,
+  listenPath: string,
+): readonly Region[] {
+  if (effect.type === 'block') return []
+  const reading = {
+    isPrefix: false,
+    isSuffix: false,
+    ignoresCase: false,
+    isExpression: true,
+  } as const
+  const rewrites = effect.type === 'rewrite' ? effect.rewrites : []
+  const rewritten = rewrites.flatMap(({ rewrite }) =>
+    findRegions(new EndpointPath(rewrite.regex ?? '', reading, listenPath), listen),
+  )
+  // `/items/(\d{3})` also matches `/items/1234`.
+  const widened = rewritten.map((region): Region => {
+    const last = region.segments.at(-1)
+    return region.end === 'below' && last?.text === null && !isAnySegment(last)
+      ? { ...region, end: 'text' }
+      : region
+  })
+  return [...findRegions(path, listen), ...widened]
 }
 
 /** Whether an endpoint refuses some requests or hides a part of them, so that other spellings of its path must not avoid it. */

@@ -1,5 +1,6 @@
 import type { RouteSpec } from '#shared/definitions/api.ts'
 import { compileRegex } from '#shared/routing/compile/regex.ts'
+import { exampleOfRegex } from '../../parts/regex-example.ts'
 import type { Context } from '../context.ts'
 import type { Field } from '../field.ts'
 import { valueTemplate } from '../headers.ts'
@@ -167,7 +168,8 @@ function wholeQueryRewrite(
 function droppedParameters(pattern: string, to: string, captured: readonly string[]): string[] {
   const [, group = ''] = /(\((?:[^()\\]|\\.)*\))\??\$?$/.exec(pattern) ?? []
   const [last, whole] = [compileRegex(`^${group}$`), compileRegex(pattern)]
-  const rests = captured.length > 0 ? ['a&b=1'] : ['a?b=1', '/a?b=1']
+  const example = last.ok ? exampleOfRegex(group) : ''
+  const rests = captured.length > 0 ? [`${example}a&b=1`] : [`${example}a?b=1`, `${example}/a?b=1`]
   if (last.ok && rests.some(last.regex.test)) {
     return whole.ok && to.includes(`$${whole.regex.groupCount}`) ? [...captured] : ['*']
   }

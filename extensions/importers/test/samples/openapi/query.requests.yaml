@@ -17,9 +17,9 @@ requests:
     target: { url: '/books/7:cancel' }
     response: { status: 200 }
   - send: { method: DELETE, url: 'http://gateway.example/books/7' }
-    target: none
-    response: { status: 404 }
-    why: the document has the same path before, without this method
+    target: { method: DELETE, url: /books/7 }
+    response: { status: 200 }
+    why: the document has the same path before, but without this method
   - send: { url: 'http://gateway.example/books/7/cover' }
     target: { url: /books/7/cover }
     response: { status: 200 }

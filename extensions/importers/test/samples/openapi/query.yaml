@@ -12,6 +12,7 @@ paths:
     get: { responses: { '200': { description: One } } }
     post: { responses: { '200': { description: Lent } } }
   /books/{isbn}:
+    get: { responses: { '200': { description: The same } } }
     delete: { responses: { '204': { description: Gone } } }
   /books/{id}/pages:
     get: { responses: { '200': { description: All } } }

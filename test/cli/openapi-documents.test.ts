@@ -200,10 +200,10 @@ test('repeated schemas are stored once if stripping is not enough', async () => 
   const stored = (await (await request(`${node.url}/v1/apis/big`)).body.json()) as {
     spec: { plugins: { validate: { openapi: string } } }
   }
-  const properties = { ...schema.properties, currency: { $ref: '#/x-shared/0' } }
+  const properties = { currency: { $ref: '#/x-shared/0' }, id: { $ref: '#/x-shared/1' } }
   expect(JSON.parse(stored.spec.plugins.validate.openapi)).toMatchObject({
     paths: { '/b': post({ properties }) },
-    'x-shared': [currency],
+    'x-shared': [currency, schema.properties.id],
   })
 })
 

@@ -55,6 +55,7 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
     'oauth2-proxy',
     'old-node',
     'old-redis',
+    'fastapi',
     'openapi-python-client',
     'openid-client',
     'opensearch',

@@ -47,7 +47,11 @@ test('an extension adds a kind, a service for its plugin, an admin call and a co
   const status = async (url: string) =>
     (await fetch(url, { headers: { connection: 'close' } })).status
 
-  expect(await run('apply', '-f', file)).toMatchObject({ code: 0 })
+  // One of the gateways lacks the plugin.
+  const asked = await run('apply', '-f', file)
+  expect(asked.code).toBe(4)
+  const [, digest = ''] = /--confirm (\w+)/.exec(asked.said) ?? []
+  expect(await run('apply', '-f', file, '--confirm', digest)).toMatchObject({ code: 0 })
   await expect.poll(() => status(`${gateway.traffic}/shop/`)).toBe(503)
   await expect.poll(() => gateway.output).toContain('an API is down for maintenance')
   expect(await run('downtime')).toMatchObject({ code: 0, out: 'shop until 2099-01-01T00:00:00Z\n' })

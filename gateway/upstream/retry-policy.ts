@@ -19,7 +19,7 @@ export type FailedAttempt = {
 }
 
 /** Idempotent methods, RFC 9110 9.2.2. */
-const IDEMPOTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE'])
+const IDEMPOTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE', 'QUERY'])
 
 export function isIdempotent(method: string): boolean {
   return IDEMPOTENT.has(method)

@@ -41,7 +41,7 @@ export const schema = z
     methods: methodsSchema
       .optional()
       .describe(
-        'Methods that pages may use. "*": any. Omitted: GET, HEAD, POST, PUT, PATCH and DELETE.',
+        'Methods that pages may use. "*": any. Omitted: GET, HEAD, POST, PUT, PATCH, DELETE and QUERY.',
       ),
     headers: headersSchema.optional().describe('Headers that pages may send. Omitted: any.'),
     exposed: headersSchema

@@ -22,7 +22,7 @@ import type plugin from './plugin.ts'
 
 const DENIED = errorReply('ORIGIN_DENIED')
 
-const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE']
+const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'QUERY']
 
 /** CORS headers of the target are removed: the gateway sets them. */
 const FIELDS_OF_TARGETS = [

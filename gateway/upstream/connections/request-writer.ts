@@ -71,4 +71,4 @@ function formatHead(request: UpstreamRequest, expectation: string): string {
 }
 
 /** Methods that send `Content-Length: 0` when there is no body (RFC 9110 8.6). */
-const WITH_BODY = ['POST', 'PUT', 'PATCH']
+const WITH_BODY = ['POST', 'PUT', 'PATCH', 'QUERY']

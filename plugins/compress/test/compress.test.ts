@@ -57,6 +57,14 @@ test.each(PROTOCOLS)('Vary keeps what the target names (%s)', async (protocol) =
   expect((await bench.ask(protocol)).headers['vary']).toBe('Origin, Accept-Encoding')
 })
 
+test('JSON Lines are compressed by default', async () => {
+  const bench = await bodyBench({ compress: {} }, (response) =>
+    send(response, { 'Content-Type': 'application/jsonl' }),
+  )
+  for (const protocol of PROTOCOLS)
+    expect((await bench.ask(protocol, GZIP)).headers['content-encoding']).toBe('gzip')
+})
+
 test.each([
   ['no-transform', { 'Cache-Control': 'public, no-transform' }],
   ['a digest', { 'Content-Digest': 'sha-256=:AAAA:' }],

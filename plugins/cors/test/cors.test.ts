@@ -260,7 +260,7 @@ describe('a preflight', () => {
     )
     expect(corsLines(head)).toEqual([
       'Access-Control-Allow-Origin: *',
-      'Access-Control-Allow-Methods: GET, HEAD, POST, PUT, PATCH, DELETE',
+      'Access-Control-Allow-Methods: GET, HEAD, POST, PUT, PATCH, DELETE, QUERY',
       'Access-Control-Allow-Headers: x-one, x-two',
       'Vary: Access-Control-Request-Method, Access-Control-Request-Headers',
     ])

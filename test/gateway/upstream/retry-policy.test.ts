@@ -15,6 +15,7 @@ test.each([
   ['a connection that timed out', { code: 'UPSTREAM_TIMEOUT' }, true],
   ['a busy target', { code: 'UPSTREAM_BUSY' }, true],
   ['a GET that was sent and lost', { isSent: true }, true],
+  ['a QUERY without a body that was sent', { method: 'QUERY', isSent: true }, true],
   ['a PUT without a body that was sent', { method: 'PUT', isSent: true }, true],
   ['a DELETE that was sent', { method: 'DELETE', isSent: true }, true],
   ['a POST that was sent', { method: 'POST', isSent: true }, false],

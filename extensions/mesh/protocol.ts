@@ -1,4 +1,5 @@
 // What nodes and gateways of the mesh must agree on. No schemas here, so that gateways can load this file.
+import type { ServiceAffinity } from '#shared/routing/types.ts'
 
 /** Pairs of services whose calls one gateway counts. @limit Service mesh */
 export const COUNTED_PAIRS_MAX = 64
@@ -12,16 +13,22 @@ type Replica = {
   readonly isLost?: true | undefined
 }
 
+/** The settings of a service's APIs that its callers must follow. */
+export type CallOptions = {
+  /** The longest time that a replica may wait for its application, in milliseconds. 0: it has no upstream. */
+  readonly timeoutMs: number
+  readonly affinity?: ServiceAffinity
+  readonly earlyHints?: 'all'
+}
+
 /** What a caller knows about a service. `forbidden`: only that it exists. */
 export type ServiceView =
   | 'forbidden'
-  | {
+  | (CallOptions & {
       readonly replicas: readonly Replica[]
-      /** The longest time that a replica may wait for its application, in milliseconds. */
-      readonly timeoutMs: number
       /** Set while the node may not know all replicas. The caller then keeps those that it knows, except for these addresses. */
       readonly removed?: readonly string[] | undefined
-    }
+    })
 
 /** New views by the name of their service. Null: the service no longer exists. `isWhole`: no other service exists. */
 export type ServiceChanges = {

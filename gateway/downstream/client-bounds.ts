@@ -1,6 +1,7 @@
 import {
   HEAD_BYTES_MAX,
   HEAD_FIELDS_MAX,
+  HTTP2_STREAMS_MAX,
   TARGET_LINE_BYTES_MAX,
   TIMEOUT_MS_MAX,
 } from '#shared/base/bounds.ts'
@@ -22,6 +23,8 @@ const CLIENT_REQUESTS_PER_CONNECTION_MAX = 100_000
 const CLIENT_CONNECTIONS_MAX = 32_768
 /** Default limit on the connections from one address to one worker. Clients behind a NAT share it. @limit Clients */
 const CLIENT_CONNECTIONS_PER_ADDRESS_MAX = 8_192
+/** Concurrent requests on one HTTP/2 connection from an application to its own sidecar. @limit Service mesh */
+export const LOCAL_STREAMS_MAX = 16_384
 
 /** The part of the gateway's options that limits each client. */
 export const CLIENT_OPTIONS = {
@@ -65,6 +68,14 @@ export const CLIENT_OPTIONS = {
     min: 1,
     max: 1_000_000_000,
     description: 'maximum requests per connection',
+  },
+  streamsMax: {
+    flag: 'client-streams',
+    type: 'integer',
+    default: HTTP2_STREAMS_MAX,
+    min: 1,
+    max: LOCAL_STREAMS_MAX,
+    description: 'maximum concurrent requests on one HTTP/2 connection',
   },
   connectionsMax: {
     flag: 'client-connections',

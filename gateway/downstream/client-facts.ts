@@ -1,5 +1,11 @@
 import type { HostCache } from './host-cache.ts'
-import { resolveClient, isSecure, proxiedPort, type TrustedProxies } from './trusted-proxies.ts'
+import {
+  resolveClient,
+  isSecure,
+  proxiedHost,
+  proxiedPort,
+  type TrustedProxies,
+} from './trusted-proxies.ts'
 import type { Fields } from '../http/http1/fields.ts'
 import type { ExchangeClient, TlsFacts } from '../http/exchange.ts'
 import { hasBorrowedAddress } from '../http/relayed.ts'
@@ -61,6 +67,7 @@ export function describeClient(connection: ConnectionFacts, fields: Fields): Exc
     address,
     isTls,
     proxiedPort(connection, fields),
+    proxiedHost(connection, fields),
   )
   client.tls = connection.tls
   client.usesProxy = connection.usesProxy

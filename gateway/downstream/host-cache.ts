@@ -15,6 +15,7 @@ export class HostCache {
   #isTls = false
   #clientAddress = ''
   #port: number | null = null
+  #proxiedHost: string | null = null
 
   /** `peerAddress`: remote address of the connection. `fixedHost` replaces the host of every request, but not its authority. */
   constructor(peerAddress: string, fixedHost: string | null = null) {
@@ -31,18 +32,28 @@ export class HostCache {
   }
 
   /** See `Exchange.forwardedLines`. Without `port`, it is the one in Host: a port mapping may hide it from the listener. */
-  forwardedLines(clientAddress: string, isTls: boolean, port: number | null): string {
+  forwardedLines(
+    clientAddress: string,
+    isTls: boolean,
+    port: number | null,
+    proxiedHost: string | null = null,
+  ): string {
     const isKnown =
-      isTls === this.#isTls && port === this.#port && clientAddress === this.#clientAddress
+      isTls === this.#isTls &&
+      port === this.#port &&
+      clientAddress === this.#clientAddress &&
+      proxiedHost === this.#proxiedHost
     if (isKnown && this.#forwardedLines !== '') return this.#forwardedLines
     this.#isTls = isTls
     this.#port = port
     this.#clientAddress = clientAddress
-    const named = Number(/:(\d+)$/.exec(this.authority)?.[1])
+    this.#proxiedHost = proxiedHost && detachText(proxiedHost)
+    const authority = this.#proxiedHost ?? this.authority
+    const named = Number(/:(\d+)$/.exec(authority)?.[1])
     const called = port ?? (named > 0 && named < 65_536 ? named : isTls ? 443 : 80)
     this.#forwardedLines =
       `${this.#peerAddress}\r\nX-Real-IP: ${clientAddress}\r\nX-Forwarded-Proto: ${isTls ? 'https' : 'http'}\r\n` +
-      `X-Forwarded-Host: ${this.authority}\r\nX-Forwarded-Port: ${called}\r\n`
+      `X-Forwarded-Host: ${authority}\r\nX-Forwarded-Port: ${called}\r\n`
     return this.#forwardedLines
   }
 }

@@ -44,6 +44,7 @@ export class Http2Connection implements EngineEvents {
   readonly deadlines: Deadlines
   readonly idleMs: number
   readonly bodyBytesMin: number
+  readonly allowsQuietCalls: boolean
   readonly #dependencies: ConnectionDependencies
   readonly #http2: Http2Dependencies
   readonly #socket: Socket
@@ -74,12 +75,14 @@ export class Http2Connection implements EngineEvents {
     this.deadlines = dependencies.deadlines
     this.idleMs = dependencies.bounds.idleMs
     this.bodyBytesMin = dependencies.bodyBytesMin
+    this.allowsQuietCalls = http2.allowsQuietCalls === true
     this.#deadline = dependencies.deadlines.create(this)
     this.#deadline.set(dependencies.bounds.headMs)
     // Twice the limit, so that a head slightly over it still gets a 431.
     const headBytesMax = Math.max(HTTP2_HEAD_BYTES_MAX, 2 * dependencies.headBounds.headBytesMax)
     const { now } = dependencies.deadlines
-    const options = { role: 'server', headBytesMax, unread: UNREAD, now } as const
+    const { streamsMax } = dependencies.bounds
+    const options = { role: 'server', headBytesMax, streamsMax, unread: UNREAD, now } as const
     this.#frames = new FrameSocket(socket, options, this)
     this.#engine = this.#frames.engine
     if (reads === null) socket.on('data', (bytes: Buffer) => this.#onData(bytes))

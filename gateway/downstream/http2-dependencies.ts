@@ -8,6 +8,8 @@ export type Http2Mode = 'on' | 'off' | 'http-only' | 'https-only'
 export type Http2Dependencies = {
   /** Called when a bound ends a stream or a connection. */
   readonly onAbuse: (abuse: Abuse) => void
+  /** The client of a gRPC stream may be silent even before the response has begun. */
+  readonly allowsQuietCalls?: boolean
 }
 
 const ABUSE_COUNTERS: Readonly<Record<Abuse, Counter>> = {

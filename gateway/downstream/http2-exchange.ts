@@ -21,6 +21,7 @@ type StreamConnection = {
   readonly deadlines: Deadlines
   readonly bodyBytesMin: number
   readonly idleMs: number
+  readonly allowsQuietCalls: boolean
   readonly sentBytes: number
   wake(): void
   refuse(stream: Http2Stream, refusal: Http2Refusal, head: null): void
@@ -254,7 +255,8 @@ export class Http2Exchange extends HttpExchange implements StreamHandler {
   #awaitBody(): void {
     // gRPC messages may come at any rate. A client that only receives may be silent for as long as the call lasts.
     this.#owed = this.#isGrpc ? 1 : this.#connection.bodyBytesMin
-    if (!this.#isGrpc || !this.#isStarted) this.#setDeadline(this.#connection.idleMs)
+    const mayBeQuiet = this.#isGrpc && (this.#isStarted || this.#connection.allowsQuietCalls)
+    if (!mayBeQuiet) this.#setDeadline(this.#connection.idleMs)
     else if (!this.#stream.needsDrain) this.#deadline?.clear()
   }
 

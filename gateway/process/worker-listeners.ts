@@ -9,6 +9,7 @@ import type { PortRules } from '../request/context.ts'
 import type { Pipeline } from '../request/pipeline.ts'
 import type { RequestServices } from '../request/services.ts'
 import type { Addresses, Ports, WorkerStart } from './worker-protocol.ts'
+import { LOCAL_STREAMS_MAX } from '../downstream/client-bounds.ts'
 
 type Dependencies = Omit<RequestServices, 'tls'> & {
   readonly deadlines: Deadlines
@@ -86,12 +87,16 @@ export class WorkerListeners {
       start.settings.extensionPorts[name]?.isLocal === true
     this.createOther = (port) => {
       const rules = port.createRules(dependencies)
+      const { http } = createHttp2Dependencies('on', metrics)
       return new Http1Listener({
         ...common,
         ...port,
-        ...(isLocal(port) && { trusted: null }),
+        ...(isLocal(port) && {
+          trusted: common.trusted ? { ...common.trusted, reportsHost: true } : null,
+          bounds: { ...clients, streamsMax: LOCAL_STREAMS_MAX },
+        }),
         serve: (exchange) => serve(exchange, rules),
-        http2: createHttp2Dependencies('on', metrics).http,
+        http2: http && { ...http, allowsQuietCalls: isLocal(port) || rules.isMesh === true },
         proxyProtocol: 'off',
       })
     }

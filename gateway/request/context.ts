@@ -547,7 +547,7 @@ export type Forwarder = {
   addResponsePhase(context: RequestContext, edit: NonNullable<PluginPhases['response']>): void
   /** Sends a copy of this request that does not depend on the client. `headers` replace its own. */
   fetch(context: RequestContext, headers: ReadonlyHeaders, handler: FetchHandler): PendingFetch
-  /** Sends an interim response (1xx), before `start`. */
+  /** Sends an interim response (1xx), before `start`, if the client accepts it: see `earlyHints`. */
   inform(context: RequestContext, head: ResponseHead): void
   /** Sends the events of the exchange to the handler. Until `release`, it is cut off if its route or its credential is removed. */
   hold(context: RequestContext, handler: ExchangeHandler): void

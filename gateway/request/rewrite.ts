@@ -5,6 +5,7 @@ import type { RequestServices } from './services.ts'
 import { resolveRequestId, type RequestIds } from './request-id.ts'
 import { addressTarget } from './target-address.ts'
 import { rewriteRequest } from './forward/rewrite-request.ts'
+import { applyPublicPrefix } from './public-prefix.ts'
 
 /** RFC 9110 7.6.3. Not 508: with a 5xx, a client's own Via header could make a gateway behind this one look unhealthy. */
 const LOOP = errorReply('BAD_REQUEST.loop')
@@ -42,11 +43,11 @@ export function rewriteStage(
   const traits = route === null ? null : route.traits
   const isKept =
     traits === null || (traits.rewrite === null && traits.rewritePath === KEEP_PATH.rewritePath)
-  if (plugins === null && isKept) {
-    context.outgoing.path = exchange.hasQuery ? `${exchange.path}?${exchange.query}` : exchange.path
-    return undefined
-  }
-  return addressTarget(context)
+  const mayHavePrefix = !isKept || context.internal.port !== null || context.calledBy !== null
+  if (mayHavePrefix) return addressTarget(context) ?? applyPublicPrefix(context)
+  if (plugins !== null) return addressTarget(context)
+  context.outgoing.path = exchange.hasQuery ? `${exchange.path}?${exchange.query}` : exchange.path
+  return undefined
 }
 
 /** A plugin may have used the request id already. Then it must stay the same. */

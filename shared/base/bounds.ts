@@ -152,6 +152,8 @@ export const TARGET_LINE_BYTES_MAX = 8 * 1024
 export const HEAD_BYTES_MAX = 32 * 1024
 /** Default limit on the header fields of a request. More get 431. @limit Clients */
 export const HEAD_FIELDS_MAX = 128
+/** Default limit on the concurrent requests of one HTTP/2 connection. Further streams are refused, and the client may retry them. @limit Clients */
+export const HTTP2_STREAMS_MAX = 128
 /** Longest method name. The longest registered one has 17 letters. */
 export const METHOD_BYTES_MAX = 32
 /** A Content-Length with this many digits is still an exact number. */

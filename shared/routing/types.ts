@@ -402,3 +402,11 @@ export type { Definition, DefinitionChange }
 
 /** Reports one issue. `path` begins at the part that is being compiled. */
 export type Report = (path: string, message: string) => void
+
+/** What keeps the calls to a service with one replica. In each list, the first source that a request has decides. */
+export type ServiceAffinity = {
+  /** The headers and cookies with the id of a session that a replica has created. */
+  readonly sessions: readonly KeySource[]
+  /** The keys of `balance: hash`. Null: the client's address. */
+  readonly hashOn: readonly (KeySource | null)[]
+}

@@ -45,8 +45,17 @@ const OVERRIDES = new RegExp(
   'i',
 )
 
+/** A calling gateway reports in these what its client has requested. */
+const PUBLIC_URL = ['x-forwarded-host', 'x-forwarded-port', 'x-forwarded-prefix']
+
 /** The headers that change how a target reads the request, as a part of the key. */
-export function overridesKey({ exchange: { isFromProxy }, request }: RequestContext): string {
+export function overridesKey(context: RequestContext): string {
+  const { exchange, request } = context
+  if (exchange.tls?.isFromGateway !== true) return clientOverridesKey(context)
+  return `${clientOverridesKey(context)}\n+${digest(request.headers.pick(PUBLIC_URL).serialize())}`
+}
+
+function clientOverridesKey({ exchange: { isFromProxy }, request }: RequestContext): string {
   if (!isFromProxy && !request.receivedHeaders.rawNames().some(mayOverride)) return ''
   return request.headers
     .rawEntries()

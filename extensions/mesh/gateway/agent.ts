@@ -165,12 +165,12 @@ function keepUnmentioned(
   before: ServiceView | undefined,
 ): ServiceView | null {
   if (view === null || view === 'forbidden' || view.removed === undefined) return view
-  const { removed, replicas, timeoutMs } = view
+  const { removed, replicas, ...options } = view
   const mentioned = new Set([...removed, ...replicas.map(({ address }) => address)])
   const known = typeof before === 'object' ? before.replicas : []
   return {
     replicas: [...replicas, ...known.filter(({ address }) => !mentioned.has(address))],
-    timeoutMs,
+    ...options,
   }
 }
 

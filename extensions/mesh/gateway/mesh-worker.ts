@@ -45,7 +45,10 @@ export class MeshWorker {
 
   /** Returns the source of targets for `discover.group`. It reports nothing until the gateway can call them. */
   createSource(service: string): WatchedSource {
-    const transport = this.peers.createTransport(service)
+    const transport = this.peers.createTransport(service, () => {
+      const view = this.find(service)
+      return typeof view === 'object' ? view.affinity : undefined
+    })
     const report = (onResult: (result: LookupResult) => void): void => {
       if (!this.isReady) return
       const view = this.find(service)

@@ -22,6 +22,7 @@ import { MESH_SUFFIX } from '#shared/definitions/service-identity.ts'
 import { meshError } from './errors.ts'
 import { ExternalHosts, refuseTunnel } from './external-hosts.ts'
 import type { MeshWorker } from './mesh-worker.ts'
+import type { CallOptions } from '../protocol.ts'
 
 /** How long a call waits while its sidecar has no certificate or no list of services yet. @limit Service mesh */
 const STARTUP_WAIT_MS = 5_000
@@ -119,7 +120,7 @@ class OutboundRules implements PortRules {
       mesh.calls.deny(mesh.group, service)
       return callerNotAllowed(mesh.group, service)
     }
-    context.upstream = this.#upstreams.get(service) ?? this.#compile(service, view.timeoutMs)
+    context.upstream = this.#upstreams.get(service) ?? this.#compile(service, view)
     return undefined
   }
 
@@ -143,11 +144,15 @@ class OutboundRules implements PortRules {
     })
   }
 
-  #compile(service: string, calleeTimeoutMs: number): CompiledUpstream {
-    const ms = toCallerTimeoutMs(calleeTimeoutMs)
+  #compile(service: string, { earlyHints, timeoutMs }: CallOptions): CompiledUpstream {
+    const ms = toCallerTimeoutMs(timeoutMs)
     // As defaults instead of options, so that a longer deadline of a gRPC call replaces them.
     const upstream = {
-      ...compileUpstream(`Service/${service}`, { discover: { group: service }, redirects: 'keep' }),
+      ...compileUpstream(`Service/${service}`, {
+        discover: { group: service },
+        redirects: 'keep',
+        earlyHints,
+      }),
       firstByteMs: ms,
       idleMs: ms,
     }
@@ -158,13 +163,16 @@ class OutboundRules implements PortRules {
 
   #updateUpstreams(): void {
     const { upstreams } = this.#services
-    for (const [service, { key, idleMs }] of this.#upstreams) {
+    for (const [service, { key, idleMs, spec }] of this.#upstreams) {
       const view = this.#mesh.find(service)
       if (typeof view !== 'object') {
         this.#upstreams.delete(service)
         upstreams.adopt(key, null)
-      } else if (idleMs !== toCallerTimeoutMs(view.timeoutMs))
-        this.#compile(service, view.timeoutMs)
+      } else if (
+        idleMs !== toCallerTimeoutMs(view.timeoutMs) ||
+        spec.earlyHints !== view.earlyHints
+      )
+        this.#compile(service, view)
     }
   }
 }

@@ -81,10 +81,11 @@ export class Peers {
   }
 
   /** Returns the transport for calls to a service. It accepts only sidecars of that service. */
-  createTransport(service: string): MeshTransport {
+  createTransport(service: string, affinity: MeshTransport['affinity']): MeshTransport {
     const version = (): number => this.#version
     return {
       service,
+      affinity,
       get version() {
         return version()
       },

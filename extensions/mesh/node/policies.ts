@@ -5,9 +5,15 @@ import { APP, applicationUpstream } from '#shared/definitions/upstreams/applicat
 import { listUpstreamLocations } from '#shared/definitions/upstreams/upstream-locations.ts'
 import { getOrCreate } from '#shared/base/get-or-create.ts'
 import { ALL_GROUPS, DEFAULT_GROUP, unionOfGroups } from '#shared/base/groups.ts'
-import { API_CALLS_MAX } from '#shared/base/bounds.ts'
+import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { compileUpstream } from '#shared/routing/compile/compile-upstream.ts'
 import { toMilliseconds } from '#shared/text/duration.ts'
+import { catalog } from '#shared/registry/catalog.ts'
+import type { CompiledUpstream, KeySource } from '#shared/routing/types.ts'
+import type { CallOptions } from '../protocol.ts'
+
+/** Different hash keys of one service that its callers follow, and as many names of sessions. @limit Service mesh */
+const AFFINITY_KEYS_MAX = 16
 
 type Api = Extract<DefinitionInput, { kind: 'Api' }>
 type Find = (kind: Kind, name: string) => Definition | undefined
@@ -64,27 +70,74 @@ export function listCallers(apis: readonly Api[]): string[] {
   return unionOfGroups(listed).toSorted()
 }
 
-/** The longest time that a gateway waits for a target of an API, in milliseconds. 0: the API has no upstream. */
-export function findLongestTimeoutMs(spec: ApiSpec, find: Find, depth = 0): number {
-  const upstreams = [
-    spec.upstream,
-    ...spec.routes.flatMap(listUpstreamLocations).map(({ upstream }) => upstream),
+/** Derives the options for calls to a service from its APIs, and from the internal APIs that these call. */
+export function deriveCallOptions(apis: readonly Api[], find: Find): CallOptions {
+  const specs = new Set(apis.map(({ spec }) => spec))
+  const upstreams: CompiledUpstream[] = []
+  const called = new Set<string>()
+  // The loop also visits the APIs that it adds.
+  for (const spec of specs) {
+    for (const upstream of resolveUpstreams(spec, find)) {
+      if (upstream.api === undefined) upstreams.push(compileUpstream('', upstream))
+      if (upstream.api === undefined || called.has(upstream.api)) continue
+      called.add(upstream.api)
+      const api = find('Api', upstream.api)
+      if (api?.kind === 'Api') specs.add(api.spec)
+    }
+  }
+  const timeoutsMs = [
+    ...upstreams.map(
+      ({ connectMs, firstByteMs, idleMs }) => connectMs + Math.max(firstByteMs, idleMs),
+    ),
+    ...[...specs]
+      .flatMap(({ routes }) => routes)
+      .map(({ timeouts }) =>
+        Math.max(toMilliseconds(timeouts?.firstByte) ?? 0, toMilliseconds(timeouts?.idle) ?? 0),
+      ),
   ]
-  const ofUpstreams = upstreams.map((given) => {
-    const named = typeof given === 'string' ? find('Upstream', given) : undefined
-    const upstream =
-      named?.kind === 'Upstream' ? named.spec : given === APP ? applicationUpstream() : given
-    if (typeof upstream !== 'object') return 0
-    const called = upstream.api === undefined ? undefined : find('Api', upstream.api)
-    if (called?.kind === 'Api' && depth < API_CALLS_MAX)
-      return findLongestTimeoutMs(called.spec, find, depth + 1)
-    const { connectMs, firstByteMs, idleMs } = compileUpstream('', upstream)
-    return connectMs + Math.max(firstByteMs, idleMs)
-  })
-  const ofRoutes = spec.routes.map(({ timeouts }) =>
-    Math.max(toMilliseconds(timeouts?.firstByte) ?? 0, toMilliseconds(timeouts?.idle) ?? 0),
+  const sessions = distinct(upstreams.flatMap(listSessions))
+  const hashed = upstreams.filter(({ balance }) => balance === 'hash' || balance === 'ip-hash')
+  const hashOn = distinct(hashed.map((each) => each.hashOn)).toSorted(
+    (a, b) => Number(isInEveryRequest(a)) - Number(isInEveryRequest(b)),
   )
-  return [...ofUpstreams, ...ofRoutes].reduce((longest, ms) => Math.max(longest, ms), 0)
+  return {
+    timeoutMs: timeoutsMs.reduce((longest, ms) => Math.max(longest, ms), 0),
+    ...(sessions.length + hashOn.length > 0 && { affinity: { sessions, hashOn } }),
+    ...(upstreams.some(({ earlyHints }) => earlyHints === 'all') && { earlyHints: 'all' }),
+  }
+}
+
+function resolveUpstreams(spec: ApiSpec, find: Find): UpstreamSpec[] {
+  const locations = spec.routes
+    .flatMap(listUpstreamLocations)
+    .filter(({ role }) => role !== 'mirror')
+  return [spec.upstream, ...locations.map(({ upstream }) => upstream)].flatMap((given) => {
+    if (typeof given !== 'string') return given ?? []
+    if (given === APP) return applicationUpstream()
+    const named = find('Upstream', given)
+    return named?.kind === 'Upstream' ? named.spec : []
+  })
+}
+
+function listSessions({ plugin, sticky }: CompiledUpstream): KeySource[] {
+  const ofProtocol = plugin === null ? undefined : catalog().protocols.get(plugin)?.sessionHeader
+  const sessions: KeySource[] =
+    ofProtocol === undefined ? [] : [{ type: 'header', name: ofProtocol }]
+  if (sticky === null) return sessions
+  const { type, name } = sticky
+  return [...sessions, { type, name: type === 'header' ? name.toLowerCase() : name }]
+}
+
+function isInEveryRequest(source: KeySource | null): boolean {
+  return source === null || source.type === 'path'
+}
+
+/** Sorted, so that all nodes send the same list. */
+function distinct<Source extends KeySource | null>(sources: readonly Source[]): Source[] {
+  return [...new Map(sources.map((source) => [JSON.stringify(source), source]))]
+    .toSorted(([a], [b]) => (a < b ? -1 : 1))
+    .slice(0, AFFINITY_KEYS_MAX)
+    .map(([, source]) => source)
 }
 
 function findApi(definition: Definition): Api | null {

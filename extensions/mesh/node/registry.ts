@@ -11,7 +11,7 @@ import { isBuiltInTeam, teamOf } from '#shared/definitions/ownership.ts'
 import type { Service } from '../contracts.ts'
 import type { ServiceView } from '../protocol.ts'
 import type { MeshReport } from '../schemas.ts'
-import { findLongestTimeoutMs, listCallers, Policies } from './policies.ts'
+import { deriveCallOptions, listCallers, Policies } from './policies.ts'
 import type { TrustKeeper } from './trust.ts'
 import { gatewayId } from '#control-plane/fleet/gateway-id.ts'
 
@@ -71,7 +71,7 @@ export class ServiceRegistry {
     const config = appliedConfig(api.plane, (error) => api.barrier.report(error), stack)
     config.watch(['Api', 'StagedChange'], (change) => {
       const groups = this.#policies.apply(change)
-      // The timeouts of internal APIs and Upstreams count for the services that use them.
+      // The options of internal APIs and Upstreams count for the services that use them.
       const hasInternal = change.puts.some(({ kind, spec }) => kind === 'Api' && spec.internal)
       this.#notify(hasInternal || groups.includes(ALL_GROUPS) ? this.names : groups)
     })
@@ -93,9 +93,7 @@ export class ServiceRegistry {
     if (!this.#policies.has(name) && !this.#byGroup.has(name)) return null
     const apis = this.#apisOf(name)
     const { state } = this.#api.plane
-    const timeouts = apis.map(({ spec }) =>
-      findLongestTimeoutMs(spec, (...key) => state.get(...key)),
-    )
+    const options = deriveCallOptions(apis, (...key) => state.get(...key))
     const { serving = [], others = [] } = Object.groupBy(this.#sidecarsOf(name), (sidecar) =>
       sidecar.ready && !sidecar.hasStopped && this.#trust.isValid(sidecar) ? 'serving' : 'others',
     )
@@ -109,8 +107,7 @@ export class ServiceRegistry {
       .slice(-TARGETS_PER_UPSTREAM_MAX)
       .map(({ address, zone, isLost }) => ({ address, zone, isLost: isLost || undefined }))
     const removed = others.slice(0, TARGETS_PER_UPSTREAM_MAX).map(({ address }) => address)
-    const timeoutMs = timeouts.reduce((longest, ms) => Math.max(longest, ms), 0)
-    const view = { replicas, timeoutMs, ...(this.#settledAtMs !== null && { removed }) }
+    const view = { replicas, ...options, ...(this.#settledAtMs !== null && { removed }) }
     return { callers: listCallers(apis), view }
   }
 

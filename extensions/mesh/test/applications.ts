@@ -23,7 +23,10 @@ type Echo = {
 
 export type Application = { readonly seen: Echo[]; close(): Promise<void> }
 
-/** Serves HTTP/1.1 and WebSocket. It drops the connection for /drop, responds with 503 to /busy, and never ends the response for /endless. */
+/**
+ * Serves HTTP/1.1 and WebSocket. It drops the connection for /drop, responds with 503 to /busy, and never ends the response for /endless.
+ * It never responds to /silent, creates an MCP session for /session, and adds early hints and a trailer for /extras.
+ */
 export async function startApplication(name: string, port: number): Promise<Application> {
   const seen: Echo[] = []
   const server = createServer((incoming, response) => {
@@ -37,6 +40,12 @@ export async function startApplication(name: string, port: number): Promise<Appl
           return response
             .writeHead(503, { 'Proxy-Status': headers['x-status'] ?? 'application' })
             .end('{}')
+        if (url.endsWith('/silent')) return undefined
+        if (url.endsWith('/session')) response.setHeader('Mcp-Session-Id', 'one')
+        if (url.endsWith('/extras')) {
+          response.writeEarlyHints({ link: '</a.css>; rel=preload' })
+          response.setHeader('Trailer', 'X-Exit').addTrailers({ 'X-Exit': '3' })
+        }
         if (url.endsWith('/endless')) return response.write('begun')
         return response.setHeader('Cache-Control', 'max-age=60').end(JSON.stringify(echo))
       },

@@ -19,12 +19,11 @@ import { applySetting, initialSettings, SETTING, SETTING_BYTES } from './setting
 import { StreamTable } from './stream-table.ts'
 import { Http2Stream, type StreamHandler, type StreamLink } from './stream.ts'
 import type { UnreadBytes } from './unread-bytes.ts'
+import { HTTP2_STREAMS_MAX } from '#shared/base/bounds.ts'
 
-/** Concurrent requests on one HTTP/2 connection. Further streams are refused, and the client may retry them. @limit Clients */
-export const HTTP2_STREAMS_MAX = 128
 /** Cost of a stream that is refused, or reset before its response is complete. A ping or settings frame costs 1. */
 export const HTTP2_RESET_COST = 5
-/** Resetting a stream of this age is free: HTTP2_STREAMS_MAX limits the rate of such streams, as it does for completed ones. */
+/** Resetting a stream of this age is free: `streamsMax` limits the rate of such streams, as it does for completed ones. */
 const RESET_FREE_AFTER_MS = 100
 /** Resetting a stream of this age costs as much as a ping. */
 const RESET_CHEAP_AFTER_MS = 10
@@ -34,6 +33,8 @@ export type EngineOptions = {
   readonly role: Role
   /** The largest field list, as RFC 9113 6.5.2 measures it. A larger one resets its stream. */
   readonly headBytesMax: number
+  /** Servers only: concurrent streams. Default: HTTP2_STREAMS_MAX. */
+  readonly streamsMax?: number
   readonly unread: UnreadBytes
   /** Milliseconds from any fixed moment. */
   readonly now: () => number
@@ -80,6 +81,7 @@ export class Http2Engine implements FrameSink, StreamLink {
   /** The code of the GOAWAY that stops new streams after too many resets. */
   closingCode: number = ERROR.ENHANCE_YOUR_CALM
   readonly #headBytesMax: number
+  readonly #streamsMax: number
   readonly #events: EngineEvents
   readonly #reader: FrameReader
   readonly #decoder: HpackDecoder
@@ -113,6 +115,7 @@ export class Http2Engine implements FrameSink, StreamLink {
     this.role = options.role
     this.now = options.now
     this.#headBytesMax = options.headBytesMax
+    this.#streamsMax = options.streamsMax ?? HTTP2_STREAMS_MAX
     this.#events = events
     this.writer = new FrameWriter(output)
     this.scheduler = new SendScheduler(this.writer)
@@ -148,7 +151,7 @@ export class Http2Engine implements FrameSink, StreamLink {
       settings.push([SETTING.ENABLE_PUSH, 0])
     } else {
       settings.push(
-        [SETTING.MAX_CONCURRENT_STREAMS, HTTP2_STREAMS_MAX],
+        [SETTING.MAX_CONCURRENT_STREAMS, this.#streamsMax],
         [SETTING.ENABLE_CONNECT_PROTOCOL, 1],
         [SETTING.NO_RFC7540_PRIORITIES, 1],
       )
@@ -406,7 +409,7 @@ export class Http2Engine implements FrameSink, StreamLink {
 
   #accept(streamId: number, fields: RawFields, isEnd: boolean): void {
     // RFC 9113 5.1.2.
-    if (this.#streams.size >= HTTP2_STREAMS_MAX)
+    if (this.#streams.size >= this.#streamsMax)
       return this.failStream(streamId, ERROR.REFUSED_STREAM)
     const stream = new Http2Stream(this, streamId, this.peer.windowBytes)
     stream.priority = this.#earlyPriorities?.get(streamId) ?? parsePriority(fields)

@@ -18,6 +18,7 @@ import { extractRequestKey } from '#shared/routing/match/request-key.ts'
 import type { Exchange } from '../../http/exchange.ts'
 import { isTargetsFault, noTargetReply, openReply, upstreamErrorReply } from './upstream-replies.ts'
 import { stuckTarget } from './sticky.ts'
+import { chooseReplica } from '../mesh/replica-affinity.ts'
 
 /** How long a retry waits for the lookup of targets that its failed connection caused. */
 const REFRESH_WAIT_MS = 250
@@ -75,9 +76,19 @@ export class Attempts {
     const { exchange, outgoing } = this.#context
     this.target =
       outgoing.pinned === null
-        ? chooseTarget(this.#live, exchange, this.#failed, nowMs)
+        ? (this.#chooseReplica(nowMs) ?? chooseTarget(this.#live, exchange, this.#failed, nowMs))
         : pinnedTarget(this.#live, outgoing.pinned.token)
     return this.target
+  }
+
+  #chooseReplica(nowMs: number): LiveTarget | null {
+    const affinity = this.#live.targets[0]?.transport?.affinity()
+    if (affinity === undefined) return null
+    const { selector, targets } = this.#live
+    const usable: LiveTarget[] = []
+    for (const target of targets)
+      if (!this.#failed.includes(target) && selector.mayChoose(target, nowMs)) usable.push(target)
+    return chooseReplica(this.#context, affinity, this.#live, usable)
   }
 
   /**

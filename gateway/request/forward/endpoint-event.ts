@@ -8,17 +8,9 @@ const START = /^(?:(?:(?:id|retry)?:.*)?\r?\n)*/
 const ENDPOINT = /^(event: ?endpoint\r?\ndata: ?)(.*)(?=\r?\n)/
 const HELD_BYTES_MAX = 4_096
 
-/** Whether a response is an event stream that its client can open again. The response to a POST, such as a completion, is not. */
-export function isEventSource(
-  { exchange }: RequestContext,
-  fields: Fields,
-  length: number | null,
-): boolean {
-  return (
-    length === null &&
-    exchange.method === 'GET' &&
-    /^text\/event-stream\b/i.test(fields.get('content-type') ?? '')
-  )
+/** Whether a response is a stream of server-sent events. */
+export function isEventStream(fields: Fields, length: number | null): boolean {
+  return length === null && /^text\/event-stream\b/i.test(fields.get('content-type') ?? '')
 }
 
 /**

@@ -37,12 +37,12 @@ import {
   readHeadStatus,
   readLastStatus,
 } from './grpc-response.ts'
-import { endpointFilter, isEventSource } from './endpoint-event.ts'
+import { endpointFilter, isEventStream } from './endpoint-event.ts'
 import { Mirror } from './mirror.ts'
 import { responseTrailers } from './pass-trailers.ts'
 import { RequestBody, type BodyOwner } from './request-body.ts'
 import { RequestTimers, type TimerName } from './request-timers.ts'
-import { inspectHead, responseHead } from './response-head.ts'
+import { inspectHead, passInterim, responseHead } from './response-head.ts'
 import { openTunnel } from './tunnels.ts'
 import { responseWriter, startResponse, whenDecided } from './filtered-response.ts'
 import type { LiveTarget } from '../../upstream/live-upstreams.ts'
@@ -50,6 +50,7 @@ import { callTarget, credentialFor, isCredentialRejected } from './upstream-requ
 import { isTargetsFault, upstreamErrorReply } from './upstream-replies.ts'
 import { rewriteResponse } from './rewrite-response.ts'
 import { fromFields } from '../plugin-response.ts'
+import { tagSessions } from '../mesh/replica-affinity.ts'
 
 /** Upstreams that plugins may choose for one request after a failure. @limit Upstreams */
 const FAILOVERS_MAX = 16
@@ -96,7 +97,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
   #mirrors: readonly Mirror[] | null = null
   /** The request takes longer than one read, so `RouteDrain` watches it. */
   #isHeld = false
-  #isEndless = false
+  #isEventStream = false
   #isClientGone = false
   /** Null: the body of the response contains no gRPC status. */
   #rpcEnd: RpcEndReader | null = null
@@ -152,7 +153,11 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
   }
 
   onInterim(status: number, fields: Fields): void {
-    passInterim(this.#context, this.#compiled, { status, fields })
+    passInterim(
+      this.#context,
+      status,
+      rewriteResponse(redactSecrets(this.#context, fields), httpDate),
+    )
   }
 
   /** The head of the response has arrived. It is read first, and then reaches the client unless one of the checks replaces it. */
@@ -164,6 +169,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
     this.#body?.discardCopy()
 
     const sidecarError = takeSidecarError(context, this.#compiled, target, given)
+    if (target?.transport) tagSessions(given, target, this.#compiled.sticky)
     const fields = redactSecrets(context, given)
     const effective = readHeadStatus(context, status, fields)
     this.#rpcEnd = createEndReader(context, status, fields)
@@ -341,7 +347,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
   #sendHead(status: number, fields: Fields, length: number | null): void {
     const context = this.#context
     const lines = responseHead(context, fields, this.#compiled.sticky, this.#attempts.target)
-    this.#isEndless = isEventSource(context, fields, length)
+    this.#isEventStream = isEventStream(fields, length)
     const filter = this.#isEndless ? endpointFilter(context, fields) : null
     if (filter !== null || context.internal.plugins?.changesResponse)
       this.#response = responseWriter(context, this, filter)
@@ -553,9 +559,16 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
     return this.#body?.isWhole ?? this.#context.outgoing.bodyLength === 0
   }
 
+  /** The response is an event stream that its client can open again. The response to a POST, such as a completion, is not. */
+  get #isEndless(): boolean {
+    return this.#isEventStream && this.#context.exchange.method === 'GET'
+  }
+
   /** The client is still sending, or has opened a stream in which the target may have nothing to send. */
   get #mayBeQuiet(): boolean {
-    return !this.#isBodyWhole || this.#isEndless || this.#context.isGrpc || this.#rpcEnd !== null
+    return (
+      !this.#isBodyWhole || this.#isEventStream || this.#context.isGrpc || this.#rpcEnd !== null
+    )
   }
 
   /** Servers close the connection of a client that takes too long to send its body. */
@@ -652,21 +665,6 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
 
 function warrantsFailover(status: number): boolean {
   return status === 429 || status >= 500
-}
-
-/**
- * Forwards an interim response (1xx). Over HTTP/1.1 only 100, unless the upstream allows all: some programs and caches mistake the
- * others for the final response.
- */
-function passInterim(
-  { internal: { exchange } }: RequestContext,
-  { earlyHints }: CompiledUpstream,
-  { status, fields }: { readonly status: number; readonly fields: Fields },
-): void {
-  const isForAll = status === 100 || earlyHints === 'all'
-  if (isForAll || exchange.protocol === 'HTTP/2') {
-    exchange.inform(status, rewriteResponse(fields, httpDate))
-  }
 }
 
 /** Whether a plugin may send a request to this upstream. If the upstream has a plugin, the request must have passed it. */

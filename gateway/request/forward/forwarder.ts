@@ -9,7 +9,7 @@ import { Fetch } from './fetch.ts'
 import { Forwarding } from './forward.ts'
 import { attachGuarded } from '../phases/guarded-plugin.ts'
 import { responseWriter, startResponse, whenDecided } from './filtered-response.ts'
-import { servedHead } from './response-head.ts'
+import { passInterim, servedHead } from './response-head.ts'
 import { toLines } from '../../http/headers.ts'
 import { WriterForPlugins } from '../phases/response-writer.ts'
 
@@ -36,8 +36,7 @@ export function createForwarder(services: RequestServices): Forwarder {
       startResponse(context, writer, { status: head.status, lines, length: head.length })
       return new WriterForPlugins(writer)
     },
-    inform: ({ internal }, { status, headers }) =>
-      internal.exchange.inform(status, toLines(headers)),
+    inform: (context, { status, headers }) => passInterim(context, status, toLines(headers)),
     fetch: (context, headers, receiver) =>
       Fetch.start(context, upstreamOf(context), { lines: toLines(headers), receiver }, services),
     reply(context, given) {

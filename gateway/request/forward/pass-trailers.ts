@@ -4,6 +4,7 @@ import type { Fields } from '../../http/http1/fields.ts'
 import type { RequestContext } from '../context.ts'
 import { namedByConnection, without } from '../../http/hop-by-hop.ts'
 import { ADDED } from './rewrite-request.ts'
+import { omitConsumerLines } from '../../http/consumer-fields.ts'
 
 /** Fields that describe the body. As trailers they arrive too late. */
 const ABOUT_BODY = ['content-encoding', 'content-range', 'content-type']
@@ -54,7 +55,7 @@ const FRAMING: ReadonlySet<FieldId> = new Set([
 export function requestTrailers(
   {
     exchange,
-    internal: { addedLines: added, requestDropped: dropped },
+    internal: { addedLines: added, requestDropped: dropped, port },
     access: { fields: credentialFields },
   }: RequestContext,
   trailers: Fields,
@@ -74,19 +75,19 @@ export function requestTrailers(
     const mayPass = id === FIELD.OTHER || id === FIELD.DATE || id === FIELD.X_REQUEST_ID
     if (mayPass && !trailers.isNamed(i, refused)) kept += trailers.lines(i, i + 1)
   }
-  return kept
+  return port?.isMesh === true ? omitConsumerLines(kept) : kept
 }
 
 /**
  * The target's trailer lines for the client, without the fields that plugins removed from the head. An HTTP/1.1 client gets trailers
  * only if it sent `TE: trailers` (RFC 9110 6.5.1): other clients and caches treat them as a broken message. A plugin that
- * translates to gRPC always gets them.
+ * translates to gRPC always gets them, and so does a calling gateway.
  */
 export function responseTrailers(
-  { exchange, isGrpc, internal: { trailersDropped } }: RequestContext,
+  { exchange, isGrpc, internal: { port, trailersDropped } }: RequestContext,
   trailers: Fields,
 ): string {
-  const areRead = isGrpc || exchange.protocol === 'HTTP/2'
+  const areRead = isGrpc || exchange.protocol === 'HTTP/2' || port?.isMesh === true
   if (!areRead && !/\btrailers\b/i.test(exchange.header('te') ?? '')) return ''
   let lines = ''
   for (let i = 0; i < trailers.count; i++) {

@@ -67,3 +67,21 @@ export function inspectHead(
   context.internal.received = null
   return refusal
 }
+
+/**
+ * Forwards an interim response (1xx). HTTP/1.1 clients get only those that they expect, unless the upstream allows all: some programs
+ * and caches mistake the others for the final response. A calling gateway decides for its own client.
+ */
+export function passInterim(context: RequestContext, status: number, lines: string): void {
+  const { exchange, fetch, port } = context.internal
+  const isExpected =
+    status === 100 ||
+    (status === 104 && exchange.header('upload-draft-interop-version') !== undefined)
+  const getsAll =
+    exchange.protocol === 'HTTP/2' ||
+    port?.isMesh === true ||
+    context.upstream?.earlyHints === 'all'
+  if (!isExpected && !getsAll) return
+  // The response to a fetch is translated for the client that gets it.
+  exchange.inform(status, fetch === null ? translateAddresses(lines, context) : lines)
+}

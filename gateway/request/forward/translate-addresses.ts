@@ -4,12 +4,35 @@ import type { CompiledTarget } from '#shared/routing/types.ts'
 import type { RequestContext } from '../context.ts'
 import { httpsUrl } from '../https-redirect.ts'
 import type { ReadonlyHeaders } from '../../http/headers.ts'
+import { isLoopbackHost } from '#shared/addresses/loopback-host.ts'
+import { findPublicPrefix, isBarePrefix } from '../public-prefix.ts'
 
 /** Response headers in which a target may include its own address: those for `translateAddresses`. */
-export const ADDRESS_NAMES = ['location', 'content-location', 'set-cookie', 'link', 'refresh']
+export const ADDRESS_NAMES = [
+  'location',
+  'content-location',
+  'set-cookie',
+  'link',
+  'refresh',
+  'operation-location',
+  'azure-asyncoperation',
+  'upload-concat',
+  'use-as-dictionary',
+  'service-worker-allowed',
+  'hx-location',
+  'hx-push-url',
+  'hx-redirect',
+  'hx-replace-url',
+  'x-inertia-location',
+]
 /** Their lengths, as bits. */
 export const ADDRESS_SIZES = ADDRESS_NAMES.reduce((bits, { length }) => bits | (1 << length), 0)
-const LINES = /^(location|content-location|set-cookie|link|refresh):([^\r\n]*)/gim
+const LINES = new RegExp(`^(${ADDRESS_NAMES.join('|')}):(.*)`, 'gim')
+
+/** Request headers with URLs of other resources of the target: those of WebDAV (RFC 4918 10.3, 10.4) and of tus. */
+const REQUEST_NAMES = ['destination', 'if', 'upload-concat']
+const REQUEST_SIZES = REQUEST_NAMES.reduce((bits, { length }) => bits | (1 << length), 0)
+const REQUEST_LINES = new RegExp(`^(${REQUEST_NAMES.join('|')}):(.*)`, 'gim')
 
 /** Whether `translateAddresses` may find something in header lines. Decided once for a stored response. */
 export function containsAddresses(headers: ReadonlyHeaders): boolean {
@@ -17,7 +40,7 @@ export function containsAddresses(headers: ReadonlyHeaders): boolean {
 }
 
 /**
- * Replaces addresses of the target in `Location`, `Content-Location`, `Link`, `Refresh` and `Set-Cookie` with the address that the
+ * Replaces addresses of the target in the headers of ADDRESS_NAMES with the address that the
  * client requested. Without that, a client would be sent to a host that it cannot reach, and a browser would never return the cookie.
  * `lines` are header lines with their CRLF.
  */
@@ -47,6 +70,9 @@ function withClientAddresses(lines: string, context: RequestContext): string {
 const URLS_IN: Readonly<Record<string, RegExp>> = {
   link: /"(?:[^"\\]|\\.)*(?:"|$)|(?<=<)[^<>]*(?=>)/g,
   refresh: /(?<=^[\d.]{1,12} ?[;,] {0,4}(?:url ?= ?)?['"]?)(?:https?:|\/)[^'"]*/i,
+  'use-as-dictionary': /(?<=(?:^|[, ])match=")[^"]*/,
+  'upload-concat': /(?<=[; ])(?:https?:|\/)\S*/gi,
+  if: /(?<=<)(?:https?:|\/)[^<>]*(?=>)/gi,
 }
 
 /** Translates a URL from the target into the one that the client must call. */
@@ -56,18 +82,26 @@ export function translateUrl(url: string, context: RequestContext): string {
   return isKept ? url : translateAddress(url, context)
 }
 
+/** Whether `translateRequestUrls` may find something in a request. */
+export function hasRequestUrls({ internal, outgoing }: RequestContext): boolean {
+  const { method } = outgoing
+  // A plugin may have set Destination.
+  if (method === 'MOVE' || method === 'COPY') return true
+  return method !== 'GET' && internal.exchange.fields.hasAny(REQUEST_NAMES, REQUEST_SIZES)
+}
+
 /**
- * Translates `Destination` of a WebDAV request in the other direction (RFC 4918 10.3), if it is on the same host and below the same
- * prefix as the request. `origin` is the scheme and the Host that the target gets.
+ * Translates the URLs in request header lines for the target, if they are on the same host and below the same prefix as the request.
+ * `origin` is the scheme and the Host that the target gets.
  */
-export function translateDestination(
+export function translateRequestUrls(
   lines: string,
   origin: string,
   context: RequestContext,
 ): string {
   const { exchange, route, upstream } = context
   if (route === null || upstream?.redirects !== 'translate') return lines
-  return lines.replace(/(?<=^destination:[ \t]{0,8})[^\s]+/im, (url) => {
+  const translate = (url: string): string => {
     const [, scheme, authority, path = '', rest = ''] = ADDRESS.exec(url) ?? []
     const named =
       authority === undefined ? null : bareAuthority(authority, scheme?.toLowerCase() === 'https')
@@ -79,7 +113,12 @@ export function translateDestination(
     return isSameHost && rewritten === path
       ? url
       : `${named === null ? '' : origin}${rewritten}${rest}`
-  })
+  }
+  return lines.replaceAll(
+    REQUEST_LINES,
+    (_line, name: string, value: string) =>
+      `${name}:${value.replace(URLS_IN[name.toLowerCase()] ?? /\S+/, translate)}`,
+  )
 }
 
 const WHOLE = /^(https?:)?\/\//i
@@ -110,9 +149,13 @@ function translateAddress(address: string, context: RequestContext): string {
 }
 
 /** Relative paths stay: clients resolve them (RFC 9110 10.2.2). */
-function restorePath(path: string, { exchange, route }: RequestContext): string {
+function restorePath(path: string, context: RequestContext): string {
+  const { exchange, route } = context
   if (route === null || !path.startsWith('/')) return path
-  return route.traits.restorePath(path, exchange.path)
+  const restored = route.traits.restorePath(path, exchange.path)
+  const prefix = restored === path ? '' : findPublicPrefix(context)
+  // A target that follows X-Forwarded-Prefix has also added what earlier proxies have stripped.
+  return prefix !== '' && `${path}/`.startsWith(`${prefix}/`) ? path : restored
 }
 
 function originOf({ exchange }: RequestContext): string {
@@ -125,17 +168,21 @@ function isSameUrl(target: string, { exchange }: RequestContext): boolean {
   return isRead && target.replace(/#.*$/, '') === `${path}${hasQuery ? `?${query}` : ''}`
 }
 
+const LOCAL_HOSTS = ['localhost', '127.0.0.1', '[::1]', '0.0.0.0']
+
 /** Whether an authority belongs to a target, or is one that the target received in Host or X-Forwarded-Host. */
 function isTarget(authority: string, context: RequestContext): boolean {
   const sentHost = sentAuthority(context)
   if (authority === sentHost || authority === calledAuthority(context)) return true
   const host = parseHost(sentHost)
   return listTargets(context).some(
-    ({ authority: own, origin, port }) =>
+    ({ authority: own, host: address, origin, port }) =>
       authority === own ||
       authority === origin.slice(origin.indexOf('//') + 2) ||
       // Some servers append their listening port to the Host that they received.
-      authority === `${host}:${port}`,
+      authority === `${host}:${port}` ||
+      // For a remote target, localhost is the client's machine, as in the OAuth redirect of a native application.
+      (isLoopbackHost(address) && LOCAL_HOSTS.some((name) => authority === `${name}:${port}`)),
   )
 }
 
@@ -177,9 +224,19 @@ function translateCookie(cookie: string, context: RequestContext): string {
     const [, start = '', name = '', value = ''] = ATTRIBUTE.exec(attribute) ?? []
     if (name === '') return attribute
     const isPath = name.toLowerCase() === 'path'
-    return start + (isPath ? restorePath(value, context) : translateDomain(value, context))
+    return start + (isPath ? translateCookiePath(value, context) : translateDomain(value, context))
   })
+  // The default path of a cookie from `/app` is `/`, the whole host (RFC 6265 5.1.4).
+  if (!attributes.some((each) => /^\s*path\s*=/i.test(each)) && isBarePrefix(context))
+    translated.push(` Path=${translateCookiePath('/', context)}`)
   return [pair, ...translated].join(';')
+}
+
+/** The target's root is also served at `/app`, which gets no cookie with `Path=/app/` (RFC 6265 5.1.4). */
+function translateCookiePath(path: string, context: RequestContext): string {
+  const restored = restorePath(path, context)
+  const isRoot = path === '/' && context.route?.traits.match === 'prefix'
+  return isRoot ? restored.replace(/(?<=.)\/$/, '') : restored
 }
 
 function translateDomain(domain: string, context: RequestContext): string {

@@ -11,7 +11,7 @@ import { grpcTimeoutMs } from '../../http/grpc.ts'
 import type { Exchange } from '../../http/exchange.ts'
 import { writeProxyHeader } from '../../http/proxy-protocol/write-proxy-header.ts'
 import type { PluginPhases, RequestContext, TargetCredential } from '../context.ts'
-import { translateDestination } from './translate-addresses.ts'
+import { hasRequestUrls, translateRequestUrls } from './translate-addresses.ts'
 import { without } from '../../http/hop-by-hop.ts'
 import type { LiveTarget } from '../../upstream/live-upstreams.ts'
 import { callBegan } from '../../upstream/target-state.ts'
@@ -21,6 +21,8 @@ import type {
 } from '../../upstream/connections/upstream-connection.ts'
 import { routedLine } from '../mesh/hop-headers.ts'
 import { fromFields } from '../plugin-response.ts'
+import { untagSessions } from '../mesh/replica-affinity.ts'
+import { describeConsumer } from '../mesh/vouched-consumer.ts'
 
 const VIA_FIELD = ['via']
 /** Lets the deadline of a gRPC call expire before the timeouts that it replaces. Those would count against the target. */
@@ -42,7 +44,7 @@ export function callTarget(
   const timeouts = route === null ? null : route.traits.timeouts
   const { firstByteMs, idleMs } = callTimeouts(
     upstream,
-    context.isGrpc ? grpcTimeoutMs(exchange) : null,
+    context.isGrpc ? findCallMs(context, live) : null,
   )
   context.attempt.target = target.origin
   context.attempt.count += 1
@@ -52,17 +54,18 @@ export function callTarget(
     credential === null
       ? hostFor(target, upstream, exchange)
       : signedHost(target, upstream, exchange)
-  const given = (context.internal.requestLines ?? '') + routedLine(context, live)
+  const own = context.internal.requestLines ?? ''
+  const given = live.transport === null ? own : untagSessions(own, live) + routedLine(context, live)
   context.internal.isRequestFinal = true
-  const lines =
-    method === 'MOVE' || method === 'COPY'
-      ? translateDestination(given, `${target.isTls ? 'https' : 'http'}://${host}`, context)
-      : given
+  const lines = hasRequestUrls(context)
+    ? translateRequestUrls(given, `${target.isTls ? 'https' : 'http'}://${host}`, context)
+    : given
   const request = {
     method,
     path: context.outgoing.path,
     host,
     lines: upstream.sendsVia ? lines : without(lines, VIA_FIELD),
+    consumerLines: live.transport === null ? '' : describeConsumer(context),
     bodyLength: bodyLength === 0 ? 0 : upstreamBodyLength(context),
     expectsContinue: exchange.expectsContinue && context.outgoing.body === null,
     upgrade,
@@ -78,6 +81,13 @@ export function callTarget(
   return secrets === null
     ? signedCall(outgoing, handler)
     : callWithSecrets(secrets, outgoing, handler)
+}
+
+/** The deadline of a gRPC call. Between sidecars, a call without one may be quiet forever, because pings detect a dead peer. */
+function findCallMs({ exchange, internal }: RequestContext, live: LiveTarget): number | null {
+  const { port } = internal
+  const isInMesh = port !== null && (port.isMesh === true || live.transport !== null)
+  return grpcTimeoutMs(exchange) ?? (isInMesh && exchange.protocol === 'HTTP/2' ? Infinity : null)
 }
 
 /** The timeouts of an upstream for a call with a deadline of `callMs`, or none. A longer deadline replaces those that are defaults. */

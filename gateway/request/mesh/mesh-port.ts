@@ -12,6 +12,7 @@ import {
   isAmongCallers,
 } from './calling-service.ts'
 import { IS_RETURNED, takeRoutedHeader } from './hop-headers.ts'
+import { takeConsumer } from './vouched-consumer.ts'
 
 const EXPIRED = callerError('the certificate of the calling gateway has expired')
 
@@ -56,6 +57,7 @@ function admit(context: RequestContext, service: string, services: RequestServic
     internal.exchange.closeAfterResponse?.()
     return EXPIRED
   }
+  const consumerLines = takeConsumer(context)
   // Routes and plugins see the header too. An inner request has inherited it.
   if (context.access.sentBy === null) internal.exchange.fields.append(CALLER_HEADER, group)
   const refusal = matchStage(context, services)
@@ -67,6 +69,9 @@ function admit(context: RequestContext, service: string, services: RequestServic
       `${group} is not among the callers of ${route.name}`,
     )
   context.identity = caller.identity
+  // A route with its own authentication decides who the Consumer is. As added lines, they separate cached responses.
+  if (consumerLines !== '' && !services.plugins.of(route)?.authenticators.length)
+    internal.addedLines += consumerLines
   if (internal.plugins === null && upstream?.spec.api === undefined) return refusal
   // As a header of a plugin, it separates the cached responses of services even if authentication replaces the identity.
   context.request.headers.set(CALLER_HEADER, group)

@@ -12,6 +12,7 @@ import type {
 } from './upstream-connection.ts'
 import { NO_SECRETS, type TlsSecrets } from './target-tls.ts'
 import type { DialedTarget } from './transport.ts'
+import { omitConsumerLines } from '../../http/consumer-fields.ts'
 
 /** This thread's connections to one target, whatever the protocol. */
 type Pool = {
@@ -65,7 +66,8 @@ export class Connections implements UpstreamConnections {
       get denied() {
         return guard.denialOf(target.socketPath ?? `${target.host}:${target.port}`)
       },
-      call: (request, handler) => {
+      call: (given, handler) => {
+        const request = target.transport === undefined ? given : withVouchedConsumer(given)
         if (!request.needsHttp2 || !choosesHttp2(request)) return pool.call(request, handler)
         forGrpc ??= this.open(target, { ...upstream, protocol: 'http2' })
         return forGrpc.call(request, handler)
@@ -124,4 +126,9 @@ export class Connections implements UpstreamConnections {
     this.#closing.delete(pool)
     if (this.#closing.size === 0) this.#whenClosed?.()
   }
+}
+
+/** Sidecars trust `X-Consumer-*`. Every request to one passes here, including those of mirrors and scripts. */
+function withVouchedConsumer(request: UpstreamRequest): UpstreamRequest {
+  return { ...request, lines: omitConsumerLines(request.lines) + (request.consumerLines ?? '') }
 }

@@ -21,6 +21,12 @@ const HTTP2_TARGET_STREAMS_MAX = 256
  */
 const RESETS_PER_WINDOW_MAX = 100
 const RESET_WINDOW_MS = 30_000
+/** A sidecar with open gRPC calls gets a PING after this much silence. @limit Service mesh */
+const SIDECAR_PING_MS = 10_000
+/** The same for an application. By default, gRPC servers allow one PING in five minutes (gRPC proposal A8). @limit Service mesh */
+const APPLICATION_PING_MS = 360_000
+/** If either stays silent for this long after the PING, its calls fail. @limit Service mesh */
+const PING_TIMEOUT_MS = 15_000
 
 /** `leaving`: accepts no further calls, and closes after the last one. `closing`: waits for the target to close too. */
 type Step = 'connecting' | 'ready' | 'leaving' | 'closing' | 'gone'
@@ -43,6 +49,10 @@ export class TargetSession implements EngineEvents {
   readonly #socket: Socket
   readonly #deadline: Deadline
   readonly #age: Deadline
+  /** Set while calls rely on pings to detect a dead target. */
+  readonly #silence: Deadline
+  /** A PING was sent because of silence, and nothing has arrived since. */
+  #isSuspect = false
   /** Null until the socket is open. */
   #link: FrameSocket | null = null
   #step: Step = 'connecting'
@@ -73,6 +83,7 @@ export class TargetSession implements EngineEvents {
     this.#deadline = pool.settings.deadlines.create(this)
     this.#deadline.set(pool.settings.connectMs)
     this.#age = pool.settings.deadlines.create({ onDeadline: () => this.release() })
+    this.#silence = pool.settings.deadlines.create({ onDeadline: () => this.#onSilence() })
     this.#socket = socket
     this.#tlsVersion = pool.settings.tls.version
     socket.once(readyEvent(pool.settings.target), () => this.#onConnected())
@@ -128,7 +139,7 @@ export class TargetSession implements EngineEvents {
   openStream(
     handler: StreamHandler,
     head: RawFields,
-    { bodyLength, upgrade, context }: UpstreamRequest,
+    { bodyLength, upgrade, context, firstByteMs, idleMs }: UpstreamRequest,
   ): Http2Stream {
     const engine = this.#engine
     const stream = engine.openStream(handler)
@@ -138,6 +149,8 @@ export class TargetSession implements EngineEvents {
       context?.internal.exchange.secretNames,
     )
     if (!this.#isRequested) this.#deadline.clear()
+    const needsPings = this.#isSidecar || firstByteMs === Infinity || idleMs === Infinity
+    if (needsPings && !this.#silence.isSet) this.#awaitSilence()
     // RFC 9113 5.1.1: the stream ids are used up.
     if (!engine.mayOpen) this.release()
     return stream
@@ -244,7 +257,25 @@ export class TargetSession implements EngineEvents {
     this.#link = new FrameSocket(socket, { role: 'client', ...options }, this)
   }
 
+  get #isSidecar(): boolean {
+    return this.#pool.settings.target.transport !== undefined
+  }
+
+  #awaitSilence(): void {
+    this.#isSuspect = false
+    this.#silence.set(this.#isSidecar ? SIDECAR_PING_MS : APPLICATION_PING_MS)
+  }
+
+  #onSilence(): void {
+    if (this.#isSuspect) return this.#destroy('the target is not responding')
+    if (this.#engine.streamCount === 0) return
+    this.#isSuspect = true
+    this.#silence.set(PING_TIMEOUT_MS)
+    this.#engine.ping()
+  }
+
   #onBytes(size: number): boolean {
+    if (this.#silence.isSet) this.#awaitSilence()
     this.#link?.onBytes(READ_BUFFER, size)
     return true
   }
@@ -298,6 +329,7 @@ export class TargetSession implements EngineEvents {
     this.#step = 'gone'
     this.#deadline.remove()
     this.#age.remove()
+    this.#silence.remove()
     this.#socket.destroy()
     this.#link?.engine.destroy()
   }

@@ -22,6 +22,8 @@ export type UpstreamRequest = {
    * frame the body.
    */
   readonly lines: string
+  /** For a sidecar, these replace every `X-Consumer-*` in `lines`. Omitted: it gets none. */
+  readonly consumerLines?: string
   /** Bytes of the body. 0: no body. Null: unknown until its end. */
   readonly bodyLength: number | null
   /** Send `Expect: 100-continue` and wait before sending the body. */

@@ -211,8 +211,9 @@ const FORWARDING_FIELDS = {
     .enum(['translate', 'absolute', 'keep'])
     .optional()
     .describe(
-      'translate (default): `Location`, `Content-Location`, `Link`, `Refresh` and cookies from a target refer to what the client called, not the ' +
-        'target: scheme and host, and the path if the route replaces a `prefix`. absolute: only whole addresses are ' +
+      'translate (default): `Location`, `Link`, similar headers and cookies from a target refer to what the client called, not the ' +
+        'target: scheme and host, and the path if the route replaces a `prefix`. A stripped prefix is sent in `X-Forwarded-Prefix`, and ' +
+        'browsers are redirected from `/app` to `/app/`. absolute: only whole addresses are ' +
         'translated, not paths alone and no cookies, as nginx does. keep: they are forwarded unchanged.',
     ),
   cookieFlags: z

@@ -175,10 +175,10 @@ test('a client that disconnects has cancelled its request', async () => {
 })
 
 describe('a pause of more than the idle timeout', () => {
-  const quiet = (type: string): Rig => ({
+  const quiet = (type: string, method = 'GET'): Rig => ({
     ...httpRig((response) => response.writeHead(200, { 'content-type': type }).write(':\n\n')),
     call: ({ url }) =>
-      fetch(url)
+      fetch(url, { method })
         .then((response) => response.text())
         .catch(() => null),
   })
@@ -190,6 +190,11 @@ describe('a pause of more than the idle timeout', () => {
   test.each([
     ['counts against the target in a document', quiet('text/html'), 'UPSTREAM_OPEN'],
     ['does not count in an event stream', quiet('text/event-stream'), 'UPSTREAM_TIMEOUT'],
+    [
+      'does not count in the event stream of a POST',
+      quiet('text/event-stream', 'POST'),
+      'UPSTREAM_TIMEOUT',
+    ],
     ['does not count in a gRPC stream', quietCall, 'UPSTREAM_TIMEOUT'],
   ])('%s', async (_name, rig, code) => {
     const options = { timeouts: { idle: '50ms' }, breaker: { requestsMin: 3 } }

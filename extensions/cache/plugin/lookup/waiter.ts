@@ -65,10 +65,7 @@ export class Waiter implements ResponseHandler, FirstFollower {
 
   onInterim(head: ResponseHead): void {
     const { context, forwarder } = this.#lookup
-    const { exchange, upstream } = context
-    // Some HTTP/1.1 clients mistake it for the final response.
-    if (exchange.protocol === 'HTTP/2' || upstream?.earlyHints === 'all')
-      forwarder.inform(context, head)
+    forwarder.inform(context, head)
   }
 
   onHead(head: StoredHead, length: number | null, ownHeaders?: ReadonlyHeaders): void {

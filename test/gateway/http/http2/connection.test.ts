@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { ERROR, FLAG, FRAME, STREAM_ID_MAX } from '#gateway/http/http2/frames.ts'
 import { HpackDecoder } from '#gateway/http/http2/hpack/decoder.ts'
 import { SETTING } from '#gateway/http/http2/settings.ts'
-import { HTTP2_STREAMS_MAX } from '#gateway/http/http2/connection.ts'
+import { HTTP2_STREAMS_MAX } from '#shared/base/bounds.ts'
 import { literals } from '../../support/frames.ts'
 import { data, frame, headers, Peer, reset, settings, WHOLE, windowUpdate, words } from './peer.ts'
 

@@ -33,6 +33,7 @@ afterAll(async () => {
 })
 
 const FRONT: Route = { path: '/front/', rewrite: { prefix: '/back/' } }
+const APP: Route = { path: '/app/', rewrite: { prefix: '/' } }
 const NAMED: Partial<UpstreamSpec> = { hostHeader: 'target.internal:8080' }
 
 function serve(route: Route, upstream: Partial<UpstreamSpec>): void {
@@ -101,6 +102,11 @@ test.each([
   ['Location: ', ''],
   ['Location: mailto:a@target.internal:8080', 'mailto:a@target.internal:8080'],
   ['Link: </back/x>', '</front/x>'],
+  ['Operation-Location: http://TARGET/back/x', 'https://api.example/front/x'],
+  ['HX-Redirect: /back/x', '/front/x'],
+  ['HX-Push-Url: false', 'false'],
+  ['Use-As-Dictionary: id="/back/", match="/back/*.js"', 'id="/back/", match="/front/*.js"'],
+  ['Upload-Concat: final;/back/a /back/b', 'final;/front/a /front/b'],
   // Cookies. Browsers refuse `__Host-` with another path than `/`.
   ['Set-Cookie: a=/back/; path=/back; HttpOnly', 'a=/back/; path=/front; HttpOnly'],
   ['Set-Cookie: a=1; Path=/', 'a=1; Path=/'],
@@ -145,7 +151,7 @@ test.each<[string, string, Asked]>([
   ['Set-Cookie: a=1; Path=/back', 'a=1; Path=/back', { route: { path: '/' } }],
   [
     'Set-Cookie: a=1; Path=/',
-    'a=1; Path=/front/',
+    'a=1; Path=/front',
     { route: { path: '/front/', rewrite: { prefix: '/' } } },
   ],
   [
@@ -172,6 +178,11 @@ test.each<[string, string, Asked]>([
     'https://api.example:8443/front/x',
     { upstream: {}, url: 'https://api.example:8443/front/y' },
   ],
+  // Only a target on loopback is localhost.
+  ['Location: http://localhost:PORT/back/x', 'https://api.example/front/x', {}],
+  ['Location: http://localhost:1/back/x', 'http://localhost:1/back/x', {}],
+  ['Set-Cookie: a=1', 'a=1; Path=/app', { route: APP, url: 'https://api.example/app' }],
+  ['Set-Cookie: a=1', 'a=1', { route: APP, url: 'https://api.example/app/x' }],
   // A redirect to https is kept, or the client would loop.
   [
     'Location: https://api.example/back/x',
@@ -261,5 +272,87 @@ describe('in addition to plain redirects', () => {
       received(`Set-Cookie: a=1; path${spaces}x;${spaces}domain${spaces}=${spaces}`),
     )
     expect(normalizedMs(ms)).toBeLessThan(500)
+  })
+})
+
+const OK = '200 OK\r\nContent-Length: 0'
+
+function send(line: string, ...headers: readonly string[]): Promise<string> {
+  const head = [`${line} HTTP/1.1`, 'Host: api.example', 'Connection: close', ...headers]
+  return sendRaw(gateway.port, `${head.join('\r\n')}\r\n\r\n`)
+}
+
+describe('below a stripped prefix', () => {
+  test.each<[string, string, string | undefined, Partial<UpstreamSpec>]>([
+    ['GET /app?a=1', 'text/html', '/app/?a=1', {}],
+    ['GET /app/', 'text/html', undefined, {}],
+    ['GET /app/app', 'text/html', undefined, {}],
+    ['GET /app', '*/*', undefined, {}],
+    ['POST /app', 'text/html', undefined, {}],
+    ['GET /app', 'text/html', undefined, { redirects: 'keep' }],
+  ])('%s for %s is redirected to %s with %j', async (line, type, location, upstream) => {
+    serve(APP, upstream)
+    response = OK
+    expect(/Location: (.*)/.exec(await send(line, `Accept: ${type}`))?.[1]).toBe(location)
+  })
+
+  test.each<[string, string[], string | undefined, Asked]>([
+    ['/app/x', [], '/app', {}],
+    ['/app', [], '/app', {}],
+    ['/%61pp/x', [], '/app', {}],
+    ['/app/x', ['X-Forwarded-Prefix: /outer/'], '/outer/app', {}],
+    ['/app/x', ['X-Forwarded-Prefix: //other.example'], '/app', {}],
+    ['/api/v1/x', [], '/api', { route: { path: '/api/v1', rewrite: { prefix: '/v1' } } }],
+    ['/front/x', [], undefined, { route: FRONT }],
+    ['/app/x', [], undefined, { route: { ...APP, match: 'text-prefix' } }],
+    ['/app/x', [], undefined, { upstream: { redirects: 'keep' } }],
+  ])('%s with %j has X-Forwarded-Prefix %s for %j', async (path, headers, prefix, asked) => {
+    serve(asked.route ?? APP, asked.upstream ?? {})
+    response = OK
+    await send(`GET ${path}`, ...headers)
+    expect(
+      heads
+        .at(-1)
+        ?.match(/(?<=X-Forwarded-Prefix: ).*/g)
+        ?.join(),
+    ).toBe(prefix)
+  })
+
+  test('the prefixes of an API and an internal one add up, and are not added to a URL twice', async () => {
+    const upstream = { targets: [{ url: target.url }] }
+    const routes = [{ path: '/outer', rewrite: { prefix: '/' } }]
+    gateway.adopt(
+      { kind: 'Api', name: 'inner', spec: { internal: true, routes: [APP], upstream } },
+      { kind: 'Api', name: 'a', spec: { routes, upstream: { api: 'inner' } } },
+    )
+    response = `${OK}\r\nLocation: /outer/app/y`
+    expect(await send('GET /outer/app/x')).toContain('Location: /outer/app/y\r\n')
+    expect(heads.at(-1)).toContain('X-Forwarded-Prefix: /outer/app\r\n')
+    expect(await send('GET /outer/app', 'Accept: text/html')).toContain('Location: /outer/app/\r\n')
+  })
+
+  test.each([
+    [
+      'Upload-Concat: final;http://api.example/app/a /app/b /other/c',
+      'final;http://api.example/a /b /other/c',
+    ],
+    ['If: <http://api.example/app/a> (<urn:uuid:1>)', '<http://api.example/a> (<urn:uuid:1>)'],
+  ])('%s reaches the target as %s', async (line, expected) => {
+    serve(APP, {})
+    response = OK
+    await send('POST /app/', line)
+    expect(heads.at(-1)).toContain(`: ${expected}\r\n`)
+  })
+
+  test('interim responses are translated, and a client of resumable uploads gets its 104', async () => {
+    serve(APP, {})
+    response = `104 Upload\r\nLocation: http://TARGET/7\r\n\r\nHTTP/1.1 ${OK}`
+    expect(await send('POST /app/')).toMatch(/^HTTP\/1.1 200/)
+    expect(await send('POST /app/', 'Upload-Draft-Interop-Version: 6')).toContain(
+      'Location: http://api.example/app/7\r\n',
+    )
+    serve(APP, { earlyHints: 'all' })
+    response = `103 Early Hints\r\nLink: </a.css>\r\n\r\nHTTP/1.1 ${OK}`
+    expect(await send('GET /app/')).toContain('Link: </app/a.css>\r\n')
   })
 })

@@ -9,6 +9,7 @@ import { createServer as createHttpServer } from 'node:http'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { promisify } from 'node:util'
+import { runInNewContext } from 'node:vm'
 import { gzipSync } from 'node:zlib'
 import { GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3'
 import { EventSource, request, WebSocket } from 'undici'
@@ -210,6 +211,46 @@ test('tus: uploads in pieces, and pages may read the offset', needs('web-package
   const state = await fetch(upload.url, { method: 'HEAD', headers })
   expect(state.headers.get('upload-offset')).toBe(String(TEXT.length))
   expect(state.headers.get('access-control-expose-headers')).toContain('Upload-Offset')
+})
+
+test(
+  'tus: resumes after 429 and a lost target with the options of the recipe',
+  needs('web-packages'),
+  async () => {
+    const datastore = new (load('@tus/file-store').FileStore)({ directory: temporaryFolder() })
+    const server = new (load('@tus/server').Server)({ path: '/files', datastore })
+    const methods: unknown[] = []
+    const port = await portOf((incoming, response) => {
+      const count = methods.push(incoming.method)
+      if (count === 3) incoming.resume().on('end', () => response.writeHead(429).end())
+      else if (count === 6) incoming.socket.destroy()
+      else server.handle(incoming, response)
+    })
+    const endpoint = `http://${await gatewayFor('tus', port)}/uploads`
+    const { onShouldRetry } = runInNewContext(
+      `${/const retryOptions[^`]*/.exec(PAGE)?.[0]}; retryOptions`,
+    )
+    const { promise, reject: onError, resolve: onSuccess } = Promise.withResolvers()
+    const options = {
+      endpoint,
+      chunkSize: 10_000,
+      retryDelays: [1, 1],
+      onShouldRetry,
+      onError,
+      onSuccess,
+    }
+    new (load('tus-js-client').Upload)(Buffer.from(TEXT), options).start()
+    await promise
+    expect(methods.filter((method) => method !== 'PATCH')).toEqual(['POST', 'HEAD', 'HEAD'])
+  },
+)
+
+test('CouchDB: errors of the gateway have `error` and `reason`', async () => {
+  const response = await fetch(`http://${await gatewayFor('couchdb', await freePort())}/`)
+  expect(await response.json()).toEqual({
+    error: 'UPSTREAM_UNREACHABLE',
+    reason: expect.any(String),
+  })
 })
 
 test(

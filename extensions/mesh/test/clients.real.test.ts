@@ -7,6 +7,8 @@ import { pathOf } from '#test/programs.ts'
 import { needs } from '#test/skips/needs.ts'
 import { startGrpcApplication } from './applications.ts'
 import { TestMesh, type Sidecar } from './test-mesh.ts'
+import { readFileSync } from 'node:fs'
+import { startNginxWith } from '#test/gateway/smuggling/fronts.ts'
 
 type Client = {
   readonly name: string
@@ -113,3 +115,24 @@ for (const client of CLIENTS) {
     },
   )
 }
+
+test(
+  'nginx behind a gateway calls a service with the lines of the guide',
+  needs('nginx'),
+  async () => {
+    const guide = readFileSync(
+      `${import.meta.dirname}/../../../docs/guides/service-mesh.md`,
+      'utf8',
+    )
+    const location = /```nginx\n([^`]*)/.exec(guide)?.[1]?.replace('4140', String(orders.outbound))
+    const nginx = await startNginxWith(
+      pathOf('nginx'),
+      (port) => `server { listen 127.0.0.1:${port}; ${location} }`,
+    )
+    mesh.onClose(() => nginx.close())
+    const response = await fetch(nginx.url, {
+      headers: { via: '1.1 raftway', 'cdn-loop': 'raftway' },
+    })
+    expect(await response.text()).toContain('"x-caller-service":"orders"')
+  },
+)

@@ -88,6 +88,7 @@ export const START_SECTIONS = {
     'client-body-rate',
     'client-keep-alive',
     'client-requests',
+    'client-streams',
     'client-connections',
     'client-address-connections',
     'client-head-bytes',
@@ -118,7 +119,7 @@ export const START_SECTIONS = {
 export const START_TUNING =
   `local-control learn-members stored-config-max-age seal-key https-certificate http2 stream-host status-hosts
   client-address-from proxy-protocol forget-after route-drain share-port client-head client-idle client-body-rate client-keep-alive
-  client-requests client-connections client-address-connections client-head-bytes client-head-fields client-target-bytes shed-late
+  client-requests client-streams client-connections client-address-connections client-head-bytes client-head-fields client-target-bytes shed-late
   limit-counters redis-answer deny-targets allow-files allow-sockets aws-hosts kubeconfig country-database records-disk-mib
   access-log-query access-log-sample access-log-max-size access-log-keep metrics otlp-sample advertise-mesh outbound-hosts
   cache-memory-mib cache-disk-mib`.split(/\s+/)

@@ -447,8 +447,14 @@ tests:
   - name: a jump in 4xx responses matters, but a steady share does not
     interval: 1m
     input_series:
-      - { series: 'raftway_gateway_requests_total{job="jump",class="2xx"}', values: '0+600x90 54000x30' }
-      - { series: 'raftway_gateway_requests_total{job="jump",class="4xx"}', values: '0x90 600+600x30' }
+      - {
+          series: 'raftway_gateway_requests_total{job="jump",class="2xx"}',
+          values: '0+600x90 54000x30',
+        }
+      - {
+          series: 'raftway_gateway_requests_total{job="jump",class="4xx"}',
+          values: '0x90 600+600x30',
+        }
       - { series: 'raftway_gateway_requests_total{job="steady",class="2xx"}', values: '0+600x120' }
       - { series: 'raftway_gateway_requests_total{job="steady",class="4xx"}', values: '0+600x120' }
     alert_rule_test:

@@ -77,11 +77,14 @@ export class CacheLookup implements FlightOwner {
       return this.#pass(lookup, 'partial')
     if (hasDemands(request)) return this.#pass(lookup, 'condition')
     if (hasClientDirective(request.get, 'no-store')) return this.#pass(lookup, 'request-no-store')
-    const refusal = this.#responses.refusalFor(lookup, found.key, nowMs)
-    if (refusal !== null) return this.#pass(lookup, refusal)
+    const refusal = this.#responses.refusalFor(lookup, found.key)
+    if (refusal !== null && refusal.untilMs > nowMs) return this.#pass(lookup, refusal.reason)
+    const storedAtMs = found.last?.type === 'response' ? found.last.requestedAtMs : -Infinity
+    const isRefusalNewer = refusal !== null && refusal.untilMs - NOT_STORED_MS >= storedAtMs
+    const known = isRefusalNewer ? { ...found, last: refusal } : found
     const isOwn = found.head !== null && isFor(found.head.rules, request, route.options)
     // A response stored for other requests does not predict the response to this one.
-    return this.#wait(lookup, isOwn ? found : { ...found, head: null })
+    return this.#wait(lookup, isOwn ? known : { ...known, head: null })
   }
 
   nowMs(): number {

@@ -91,11 +91,14 @@ export class Responses {
     return { key: own, number: variant.number, head, reason: null, last: variant.entry }
   }
 
-  /** Why responses to similar requests were recently not stored, even though others for the URL may be. Null: no known reason. */
-  refusalFor(lookup: LookupRequest, key: string, nowMs: number): Reason | null {
+  /** The last refusal to store the response to a similar request, even if it has expired. Others for the URL may be stored. */
+  refusalFor(
+    lookup: LookupRequest,
+    key: string,
+  ): Extract<StoredEntry, { type: 'not-stored' }> | null {
     const entry = this.#read(likeKey(lookup, key), lookup.url)?.entry
     this.release()
-    return entry?.type === 'not-stored' && entry.untilMs > nowMs ? entry.reason : null
+    return entry?.type === 'not-stored' ? entry : null
   }
 
   release(): void {

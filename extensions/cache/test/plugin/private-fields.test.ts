@@ -135,3 +135,22 @@ test('Surrogate-Control of a 304 counts', async () => {
   ]
   expect(all.map(userOf)).toEqual(['alice', 'alice', 'bob'])
 })
+
+test('a page that is public for guests does not make users with cookies wait for each other', async () => {
+  const bench = await clockBench({ cache: {} })
+  const held: ServerResponse[] = []
+  bench.answer = ({ headers: { cookie } }, response) => {
+    const control = cookie === undefined ? 'public, max-age=0' : 'private'
+    if (cookie === 'ann') held.push(response)
+    else response.writeHead(200, { 'Cache-Control': control, ETag: '"a"' }).end()
+  }
+  await bench.get('/a')
+  await bench.get('/a', {}, 'DELETE')
+  bench.gateway.nowMs += 1_000
+  await bench.get('/a', { cookie: 'bob' })
+  bench.gateway.nowMs += 11_000
+  const both = [1, 2].map(() => bench.get('/a', { cookie: 'ann' }))
+  await until(() => held.length === 2)
+  for (const response of held) response.end()
+  expect(await Promise.all(both)).toMatchObject([{ status: 200 }, { status: 200 }])
+})

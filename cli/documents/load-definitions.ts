@@ -180,7 +180,7 @@ export function requireFiles(files: readonly string[] | undefined): readonly str
  */
 function findWarnings(definition: DefinitionInput): readonly Issue[] {
   const doubts: Issue[] = []
-  if (documentsIn(definition.spec).some(({ isSchema }) => !isSchema))
+  if (documentsIn(definition.spec, ['spec'], ['base64']).some(({ isSchema }) => !isSchema))
     Array.from(documentIssues(definition.spec, 'spec', doubts))
   if (definition.kind === 'Certificate')
     doubts.push(...certificateWarnings(definition.spec, Date.now()))

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { READ_BODY_BYTES_MAX } from 'raftway/content'
-import { compileRules } from './rules.ts'
+import type { DocumentRules } from 'raftway/define'
+import { compileRules, findOverlaps } from './rules.ts'
 
 /** Characters in `descriptors` of `grpc-json`, which is base64. That allows a file of 720 KiB. @limit Other plugins */
 const DESCRIPTORS_CHARS_MAX = 960 * 1_024
@@ -53,6 +54,19 @@ export const schema = z
     for (const { path, message } of 'issues' in rules ? rules.issues : [])
       context.addIssue({ code: 'custom', path: [...path], message })
   })
+
+/** Adds a note for rules that overlap. The schema reports everything else. */
+export const documents: DocumentRules = {
+  createDocumentCheck: () =>
+    function* ({ options }, notes) {
+      yield
+      const { data } = z.object(schema.shape).safeParse(options)
+      const rules = data && compileRules(data)
+      if (rules !== undefined && 'byVerb' in rules)
+        notes.push(...findOverlaps(rules).map((message) => ({ path: '', message })))
+      return []
+    },
+}
 
 /** Options for the reference page and the console. The service `library.v1.Library` has one method, for `GET /v1/books/{id}`. */
 export const example: z.input<typeof schema> = {

@@ -210,10 +210,7 @@ function findMask({ fields }: DescMessage): DescField | null {
 }
 
 function findConflicts(bindings: readonly Binding[]): readonly string[] {
-  const byRequest = Map.groupBy(
-    bindings,
-    ({ httpMethod, template }) => `${httpMethod} /${template.segments.join('/')}${template.verb}`,
-  )
+  const byRequest = Map.groupBy(bindings, describeRequest)
   return [...byRequest]
     .filter(([, same]) => same.length > 1)
     .map(
@@ -225,6 +222,24 @@ function findConflicts(bindings: readonly Binding[]): readonly string[] {
             ' and ',
           )}: change a path and run protoc or buf again, or choose one service in \`services\``,
     )
+}
+
+/** Describes each rule that ends with `**`, and loses paths to one that only adds variables to it. */
+export function findOverlaps({ byVerb }: Rules): readonly string[] {
+  const methods = new Map(
+    [...byVerb.values()].flat().map((each) => [describeRequest(each), each.method]),
+  )
+  const overlaps = [...methods].flatMap(([request, method]) => {
+    const shorter = request.replace(/(?<=\*\*)(?:\/\*)+(?=:|$)/, '')
+    const other = methods.get(shorter) ?? method
+    if (other === method) return []
+    return `has overlapping rules in ${fullName(other)} and ${fullName(method)}, ${shorter} and ${request}; the second wins wherever both match`
+  })
+  return overlaps.slice(0, ISSUES_MAX)
+}
+
+function describeRequest({ httpMethod, template }: Binding): string {
+  return `${httpMethod} /${template.segments.join('/')}${template.verb}`
 }
 
 /** Returns the path of a gRPC method, without its first slash. */

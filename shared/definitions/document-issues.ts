@@ -14,7 +14,7 @@ export function* documentIssues(
 ): Generator<undefined, readonly Issue[]> {
   const issues: Issue[] = []
   const checks = new Map<string, DocumentCheck>()
-  for (const document of documentsIn(spec, [at])) {
+  for (const document of documentsIn(spec, [at], ['base64'])) {
     const { path, plugin } = document
     const check = checks.get(plugin) ?? pluginDeclarations().get(plugin)?.createDocumentCheck?.()
     if (check === undefined) continue

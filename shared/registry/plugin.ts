@@ -377,7 +377,7 @@ type PluginFlag = { readonly description: string } & (
 
 /** What nodes and the command line do with documents in the options of a plugin, such as the option `openapi`. */
 export type DocumentRules = {
-  /** Creates the check for the options with the format `json` or `json-schema`. Called once per definition. */
+  /** Creates the check for the options with the format `json`, `json-schema` or `base64`. Called once per definition. */
   readonly createDocumentCheck?: () => DocumentCheck
   /** Removes what the plugin does not need from the JSON text of a document. Called if the definition is too large. May throw. */
   readonly shrinkDocument?: (text: string) => string

@@ -111,3 +111,14 @@ test('the library loads only when a definition uses the plugin', () => {
   const printed = execFileSync(process.execPath, ['--input-type=module', '-e', script], options)
   expect(printed).toBe('false true true\n')
 })
+
+test('a rule that takes most paths of another gets a note', async () => {
+  const file = join(temporaryFolder(), 'a.json')
+  const plugins = { 'grpc-json': { descriptors: withRule('/files/**/{id}') } }
+  const spec = { routes: [{ path: '/', plugins }], upstream: 'http://shop.test' }
+  await writeFile(file, JSON.stringify({ kind: 'Api', name: 'a', spec }))
+  expect(await raftway(['validate', '-f', file])).toMatchObject({
+    exit: 0,
+    said: expect.stringContaining('overlapping rules in shop.Shop/Get and shop.Admin/Reset'),
+  })
+})

@@ -20,12 +20,13 @@ type GivenDocument = {
   readonly isSchema: boolean
 }
 
-/** Finds the JSON documents and JSON Schemas that kinds and plugins declare, in the `spec` of a definition. */
+/** Finds the JSON documents and JSON Schemas that kinds and plugins declare, in the `spec` of a definition. `others` adds formats. */
 export function documentsIn(
   spec: unknown,
   path: readonly string[] = ['spec'],
+  others: readonly 'base64'[] = [],
 ): readonly GivenDocument[] {
-  const ofPlugins = pluginsIn(spec, path).flatMap(listDocuments)
+  const ofPlugins = pluginsIn(spec, path).flatMap((plugin) => listDocuments(plugin, others))
   const ofKind = kindDocuments().flatMap((name) => {
     const value = getOwnMember(spec, name)
     return value === undefined
@@ -56,10 +57,13 @@ export function pluginsIn(spec: unknown, path: readonly string[] = ['spec']): re
   )
 }
 
-function listDocuments({ value, path }: Part): readonly GivenDocument[] {
+function listDocuments(
+  { value, path }: Part,
+  others: readonly 'base64'[],
+): readonly GivenDocument[] {
   const plugin = path.at(-1) ?? ''
   const schemas = listOptionsByFormat(plugin, 'json-schema')
-  return [...listOptionsByFormat(plugin, 'json'), ...schemas].flatMap((name) => {
+  return [...listOptionsByFormat(plugin, 'json', ...others), ...schemas].flatMap((name) => {
     const given = getOwnMember(value, name)
     const isSchema = schemas.includes(name)
     return given === undefined

@@ -19,8 +19,6 @@ export type BodyReader = {
   readonly bytesMax: number
   /** Whether the values are converted from text. */
   readonly isForm?: true
-  /** Whether null deletes a member. */
-  readonly isMergePatch?: boolean
   readonly read: (bytes: Buffer, run: ValidationRun) => JsonBody
 }
 
@@ -37,12 +35,7 @@ export function bodyReaderFor(
   if (media.schema === null && media.itemSchema === null) return 'passes'
   // A target would decode different characters than this gateway.
   if (!/^(utf-?8|us-ascii)?$/i.test(parameters.get('charset') ?? '')) return null
-  if (isJsonType(type))
-    return {
-      bytesMax: VALIDATED_BYTES_DEFAULT,
-      isMergePatch: type.endsWith('merge-patch+json'),
-      read: parseJsonBody,
-    }
+  if (isJsonType(type)) return { bytesMax: VALIDATED_BYTES_DEFAULT, read: parseJsonBody }
   if (LINES.test(type)) return { bytesMax: VALIDATED_BYTES_DEFAULT, read: readLines }
   if (type === 'application/x-www-form-urlencoded') {
     const read: BodyReader['read'] = (bytes, run) =>

@@ -192,8 +192,15 @@ function matchOperation(
     const found = findOperation(openApi, method, each)
     if (found === null) continue
     // Some servers read `%2F` as a slash, or merge slashes.
-    const other = isAmbiguousPath(each) ? findOperation(openApi, method, toLenientPath(each)) : null
-    if (other === null || other.operation === found.operation) return found
+    const lenient = isAmbiguousPath(each) ? toLenientPath(each) : each
+    // Some ignore a final slash, which a catch-all parameter matches.
+    const hasFinalSlash =
+      lenient.endsWith('/') && found.values.values().some((value) => value.includes('/'))
+    if (lenient === each && !hasFinalSlash) return found
+    const other = (hasFinalSlash ? [lenient, lenient.slice(0, -1)] : [lenient])
+      .map((reading) => findOperation(openApi, method, reading))
+      .find((read) => read !== null && read.operation !== found.operation)
+    if (!other) return found
     return {
       path: 'path',
       message: `could be read as ${other.operation.path}: use the canonical path`,

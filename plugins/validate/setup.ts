@@ -255,7 +255,7 @@ function validateBody(
   { expected, place }: BodyCheck,
   matching: PatternRunner,
 ): Outcome {
-  const { reader } = expected
+  const { reader, media } = expected
   const scale = workScale(body.length, place.bodyBytesMax)
   const attempt = (extraSteps: number, work: (run: ValidationRun) => void): Outcome => {
     const run = new ValidationRun(
@@ -279,13 +279,13 @@ function validateBody(
     else if (read.isLimit) limit = limitReply(read.fault)
     else run.fail(read.fault)
   })
-  for (const value of values) outcome ??= attempt(0, (run) => checkValue(value, expected, run))
+  for (const value of values) outcome ??= attempt(0, (run) => checkValue(value, media, run))
   return limit ?? outcome
 }
 
-function checkValue(value: unknown, { media, reader }: ExpectedBody, run: ValidationRun): void {
+function checkValue(value: unknown, media: BodyMedia, run: ValidationRun): void {
   const { schema, itemSchema } = media
-  const checked = reader.isMergePatch === true ? withoutDeletions(schema, value, run) : value
+  const checked = media.isMergePatch === true ? withoutDeletions(schema, value, run) : value
   if (schema?.check(checked, run) === true) checkMemberCase(schema, value, run)
   if (itemSchema === null || !Array.isArray(value)) return
   for (const [at, item] of value.entries()) {

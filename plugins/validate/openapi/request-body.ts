@@ -18,6 +18,8 @@ export type BodyMedia = {
   readonly itemSchema: SchemaNode | null
   /** How the properties of a form are written. */
   readonly encoding: JsonObject
+  /** Whether null deletes a member. The document decides that, because targets read any `+json` as plain JSON. */
+  readonly isMergePatch?: boolean
 }
 
 const NOTHING: JsonObject = {}
@@ -39,6 +41,7 @@ export function compileRequestBody(
     }
     const encoding = described?.['encoding']
     media.set(parseMediaType(range)?.type ?? range.toLowerCase(), {
+      isMergePatch: /merge-patch\+json/i.test(range),
       schema: schemaOf('schema'),
       itemSchema: schemaOf('itemSchema'),
       encoding: isObject(encoding) ? encoding : NOTHING,

@@ -13,6 +13,7 @@ export {
 export { listMedia, listParameters, listPathOperations, METHODS } from './openapi/operation.ts'
 export {
   deref,
+  findBase,
   findInheritedDiscriminator,
   findSubtypes,
   indexInheritance,

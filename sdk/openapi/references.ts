@@ -72,7 +72,8 @@ export function findInheritedDiscriminator(
   alternatives: readonly unknown[],
 ): unknown {
   const [first, ...others] = alternatives.filter((each) => getOwnMember(each, '$ref') !== undefined)
-  let parents = listSchemaParts(root, first).filter(isParent)
+  const bases = INHERITANCE.get(root)?.bases
+  let parents = listSchemaParts(root, first).filter((part) => isParent(part) || bases?.has(part))
   for (const each of others) {
     if (parents.length === 0) break
     const parts = new Set(listSchemaParts(root, each))
@@ -96,6 +97,8 @@ type Inheritance = {
   readonly unions: Map<unknown, SubtypeUnion>
   /** The references through which schemas inherit. They mean the parent alone. */
   readonly links: Set<unknown>
+  /** For a parent that lists its subtypes as alternatives: the parent without them. */
+  readonly bases: Map<unknown, JsonObject>
 }
 
 const INHERITANCE = new WeakMap<JsonObject, Inheritance>()
@@ -110,11 +113,23 @@ export function findSubtypes(root: JsonObject, reference: unknown): SubtypeUnion
   return index.unions.get(targetOf(root, reference)) ?? null
 }
 
+/**
+ * Returns what a subtype inherits through its reference to a parent that lists it in `oneOf` or `anyOf`. Read literally, they would
+ * form a loop. Null for any other schema. Requires `indexInheritance`.
+ */
+export function findBase(root: JsonObject, reference: unknown): JsonObject | null {
+  const index = INHERITANCE.get(root)
+  if (!isObject(reference) || !index?.links.has(reference)) return null
+  return index.bases.get(targetOf(root, reference)) ?? null
+}
+
 /** Finds the components that extend others, for `findSubtypes`. `readOpenApi` calls it. Yields after each. */
 export function* indexInheritance(root: JsonObject): Generator<undefined, void> {
-  const { unions, links }: Inheritance = { unions: new Map(), links: new Set() }
+  const index: Inheritance = { unions: new Map(), links: new Set(), bases: new Map() }
+  const { unions, links } = index
   const schemas = asObject(getOwnMember(root['components'], 'schemas'))
   for (const name in schemas) {
+    yield* indexListedSubtypes(root, asObject(schemas[name]), index)
     const { allOf, properties, $ref } = asObject(schemas[name])
     // A bare reference is another name for its target, not a subtype.
     if (!allOf && !($ref && properties)) continue
@@ -131,7 +146,26 @@ export function* indexInheritance(root: JsonObject): Generator<undefined, void> 
       links.add(part).add(union.anyOf[0])
     }
   }
-  if (unions.size > 0) INHERITANCE.set(root, { unions, links })
+  if (links.size > 0) INHERITANCE.set(root, index)
+}
+
+function* indexListedSubtypes(
+  root: JsonObject,
+  parent: JsonObject,
+  { links, bases }: Inheritance,
+): Generator<undefined, void> {
+  const alternatives = parent['oneOf'] ?? parent['anyOf']
+  if (!Array.isArray(alternatives)) return
+  const { [parent['oneOf'] ? 'oneOf' : 'anyOf']: _, discriminator: __, ...base } = parent
+  for (const alternative of alternatives) {
+    yield
+    const parts = listSchemaParts(root, alternative)
+    if (!parts.some(({ allOf }) => allOf)) continue
+    for (const link of parts.filter((part) => targetOf(root, part) === parent)) {
+      links.add(link)
+      bases.set(parent, base)
+    }
+  }
 }
 
 /** Returns the reference to a schema in `components`. */

@@ -1,6 +1,7 @@
 import { isObject, asObject, resolvePointer, splitPointer, type JsonObject } from 'raftway/content'
 import {
   deref,
+  findBase,
   findSubtypes,
   isReadOnly,
   listSchemaParts,
@@ -53,7 +54,9 @@ export class Schemas {
     const { $ref, required, type } = given
     const target =
       typeof $ref === 'string'
-        ? (withSubtypes(this.#root, given) ?? resolvePointer(this.#root, $ref))
+        ? (withSubtypes(this.#root, given) ??
+          findBase(this.#root, given) ??
+          resolvePointer(this.#root, $ref))
         : undefined
     if (target !== undefined) schema['$ref'] = this.#prefix + this.#assignName(target, String($ref))
     if (Array.isArray(required)) schema['required'] = required.filter(isSent)

@@ -1,5 +1,6 @@
 import { asObject, isObject, getOwnMember, resolvePointer, type JsonObject } from 'raftway/content'
 import {
+  findBase,
   findInheritedDiscriminator,
   findSubtypes,
   isReadOnly,
@@ -513,10 +514,11 @@ const reference: Parser = (given, keyword) => {
   const { location, schema, set } = keyword.node
   const union = findSubtypes(set.root, schema)
   noteMissingMapping(union?.discriminator, keyword)
+  const meant = union ?? findBase(set.root, schema)
   const target =
-    union === null
+    meant === null
       ? set.resolve(given, location.resource)
-      : set.node(union, given.split('/').slice(1))
+      : set.node(meant, given.split('/').slice(1))
   if (target !== null) return keyword.use(target)
   return keyword.issue(
     given.startsWith('#')

@@ -23,6 +23,13 @@ const schemas = {
   Pay: { required: ['kind'], discriminator: { propertyName: 'kind' } },
   Card: { allOf: [ref('Pay')] },
   Bank: { allOf: [ref('Pay'), { required: ['iban'] }] },
+  Pet: {
+    required: ['name'],
+    discriminator: { propertyName: 'kind' },
+    oneOf: [ref('Cat'), ref('Dog')],
+  },
+  Cat: { allOf: [ref('Pet'), { properties: { friend: ref('Pet') } }] },
+  Dog: { allOf: [ref('Pet'), { required: ['bark'] }] },
 }
 const documentOf = (paths: object): string =>
   JSON.stringify({ openapi: '3.2.0', paths, components: { schemas } })
@@ -81,8 +88,8 @@ test.each<UrlCase>([
       [`/f/${mark}`]: inPath(mark.includes('p') ? 'p' : '*'),
       '/f/n/{p}': inPath('p', { schema: INTEGER }),
     },
-    ['f/', 'f/a', 'f/a/b/c', 'f/n/1'],
-    ['f/a/b/c/d', 'f/n/x', 'f//n/x', 'f/../x', 'g/a'],
+    ['f/', 'f/a', 'f/a/b/c', 'f/n/1', 'f/a/'],
+    ['f/a/b/c/d', 'f/n/x', 'f/n/x/', 'f//n/x', 'f/../x', 'g/a'],
   ]),
   [
     'x-catch-all',
@@ -143,6 +150,16 @@ test.each<{
     good: ['{"kind":"Bank","iban":1}', '{"kind":"x","iban":1}'],
     bad: ['{"kind":"Bank"}', '{"kind":"bank"}'],
   },
+  ...[ref('Pet'), { oneOf: [ref('Cat'), ref('Dog')] }].map((schema) => ({
+    name: 'a parent that lists its subtypes',
+    schema,
+    good: ['{"kind":"cat","name":1}', '{"kind":"Dog","name":1,"bark":1}'],
+    bad: [
+      '{"kind":"Cat"}',
+      '{"kind":"Dog","name":1}',
+      '{"kind":"Cat","name":1,"friend":{"kind":"Dog","name":1}}',
+    ],
+  })),
   {
     name: 'readOnly in a component',
     schema: { required: ['id'], properties: { id: ref('Id') } },
@@ -217,6 +234,16 @@ test.each<{
       )
       expect([body, status]).toEqual([body, good.includes(body) ? 200 : 400])
     }
+  },
+)
+
+test.each([{ body: schemas.Page }, { openapi: documentOf(inBody(ref('Page'), '*/*')) }])(
+  'a client cannot get a null accepted by calling its body a merge patch (%#)',
+  async (options) => {
+    await using gateway = await testPlugin(validate, options)
+    const head =
+      'POST / HTTP/1.1\r\nContent-Type: application/merge-patch+json\r\nContent-Length: 13\r\n'
+    expect((await gateway.send(head, '{"page":null}')).status).toBe(400)
   },
 )
 

@@ -423,3 +423,11 @@ test('a tool with a large schema gets a note', () => {
   )
   expect(notes[0]?.message).toMatch(/above 4 KB.*get_a/)
 })
+
+test('a parent that lists its subtypes does not become a loop', () => {
+  const document = JSON.parse(GENERATED)
+  document.components.schemas.Shape.oneOf = [{ $ref: '#/components/schemas/Square' }]
+  const { inputSchema } = listOf(document, ['draw'])[0]!
+  const isValid = new Ajv2020({ strict: false }).compile(inputSchema)
+  expect([1, 'x'].map((side) => isValid({ body: { kind: 'sq', side } }))).toEqual([true, false])
+})

@@ -185,7 +185,7 @@ export async function runWrite<C extends WriteContract>(
 function targetOnLeader({ path, originalUrl }: IncomingCall['request']): string {
   const query = new URLSearchParams(/\?.*/.exec(originalUrl)?.[0])
   query.delete('wait')
-  return query.size === 0 ? path : `${path}?${query}`
+  return query.size === 0 ? path : `${path}?${query.toString()}`
 }
 
 /**

@@ -43,7 +43,8 @@ export function writeJson(
     wrapUnknown(message, registry)
     const getMessage = (name: string) =>
       name === BytesValueSchema.typeName ? BytesValueSchema : registry.getMessage(name)
-    written = toJson(type, message, { ...options, registry: { ...registry, getMessage } })
+    const extended = Object.assign(Object.create(registry) as Registry, { getMessage })
+    written = toJson(type, message, { ...options, registry: extended })
   }
   return fields.reduce(
     (json, field) => getOwnMember(json, nameOf(field, options)) ?? unset(field),

@@ -22,7 +22,7 @@ type StrictBody = {
 export const MCP_MESSAGE_BYTES_MAX = 4 * 1_024 * 1_024
 
 /** Since this version, results have `resultType`, and servers compare `Mcp-Method` and `Mcp-Name` with the body. */
-export const STATELESS_SINCE = '2026-07-28'
+const STATELESS_SINCE = '2026-07-28'
 
 /** Members that decide what a server does. Some servers match them case-insensitively. */
 const DECIDING = new Set(['method', 'params', 'name'])

@@ -2,7 +2,7 @@
 // a stand-in API server, because a real one cannot be made to lose a collection.
 // @module-tag outages
 import { once } from 'node:events'
-import { createServer, type ServerResponse } from 'node:http'
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { BlockList, type AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
@@ -37,7 +37,7 @@ async function startApiServer() {
   const objects = new Map<string, Manifest>()
   const watches = new Map<string | undefined, ServerResponse>()
   const state = { failures: 0, version: 0, events: [] as { reason: string; message: string }[] }
-  const server = createServer(async (request, response) => {
+  const respond = async (request: IncomingMessage, response: ServerResponse) => {
     const { pathname, searchParams } = new URL(request.url ?? '', 'http://host')
     const [kind] =
       Object.entries(RESOURCES).find(([, each]) => resourcePath(each) === pathname) ?? []
@@ -47,8 +47,9 @@ async function startApiServer() {
     if (kind === undefined || (kind === 'HTTPRoute' && state.failures-- > 0))
       return void response.writeHead(404).end()
     const items = [...objects.values()].filter((each) => each.kind === kind)
-    response.end(JSON.stringify({ items, metadata: { resourceVersion: '1' } }))
-  })
+    return void response.end(JSON.stringify({ items, metadata: { resourceVersion: '1' } }))
+  }
+  const server = createServer((request, response) => void respond(request, response))
   await once(server.listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => server.close().closeAllConnections())
   const change = (type: 'MODIFIED' | 'DELETED', ...manifests: readonly Manifest[]): void => {

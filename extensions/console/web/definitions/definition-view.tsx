@@ -22,7 +22,9 @@ type DefinitionViewProps<T> = {
 }
 
 /** The page of one definition. */
-export function DefinitionView<T extends Labelled & Ownership>(props: DefinitionViewProps<T>) {
+export function DefinitionView<T extends Labelled & Ownership & { readonly kind: string }>(
+  props: DefinitionViewProps<T>,
+) {
   const { kind, name, parts, part, actions, children } = props
   const { plural } = kindSpecs()[kind]
   const title = kind === 'Api' ? 'API' : kind

@@ -119,9 +119,15 @@ export class ModelCall implements CalledModel {
     this.#body = body
     // Clients must not fill records and counters with names that no provider serves.
     if (this.#choicesFor(body.model).length === 0)
-      this.#refusal = notServed(body.isStoredPrompt ? 'model-prompt' : 'model', body.model)
+      this.#refusal = notServed(
+        body.isStoredPrompt
+          ? ownError('NOT_FOUND.model-prompt', shown(body.model))
+          : ownError('NOT_FOUND.model', shown(body.model)),
+      )
     else if (this.#choicesForAll(body.model).length === 0)
-      this.#refusal = notServed('model-others', body.otherModels.join(', '))
+      this.#refusal = notServed(
+        ownError('NOT_FOUND.model-others', shown(body.otherModels.join(', '))),
+      )
     else {
       this.#nameModels(body)
       this.#reserve(body)
@@ -175,7 +181,9 @@ export class ModelCall implements CalledModel {
       const names = [...choices.keys()].filter((name) => this.#choicesFor(name).length > 0)
       const { model } = this.endpoint
       if (model === undefined) return modelList(names, this.#format)
-      return names.includes(model) ? modelEntry(model, this.#format) : notServed('model', model)
+      return names.includes(model)
+        ? modelEntry(model, this.#format)
+        : notServed(ownError('NOT_FOUND.model', shown(model)))
     }
     context.outgoing.upgrade = null
     this.#prepared = {
@@ -444,9 +452,13 @@ export class ModelCall implements CalledModel {
   }
 }
 
-function notServed(what: 'model' | 'model-others' | 'model-prompt', names: string): ModelRefusal {
-  const name = names.slice(0, MODEL_NAME_CHARS_MAX).replaceAll(/[^ -~]/g, '?')
-  return { ...ownError(`NOT_FOUND.${what}`, { name }), openaiCode: 'model_not_found' }
+function notServed(reply: Reply): ModelRefusal {
+  return { ...reply, openaiCode: 'model_not_found' }
+}
+
+/** Makes a name from the client safe for a message. */
+function shown(name: string): { readonly name: string } {
+  return { name: name.slice(0, MODEL_NAME_CHARS_MAX).replaceAll(/[^ -~]/g, '?') }
 }
 
 function buildCandidate(choice: Choice, routeKey: string | null): Candidate {

@@ -4,7 +4,7 @@ import { toolBench } from '#plugins/mcp/test/openapi/support.ts'
 
 test('the span of the inner request is a child of the span of the tool call', async () => {
   const collector = await toolBench()
-  const options = { tracing: { url: `${collector.worker.url}/spans` } }
+  const options = { tracing: { url: `${collector.worker.url}/spans`, encoding: 'json' as const } }
   const { call } = await toolBench({ gatewayOptions: options })
   await call('getPet', { id: 1 })
   await expect.poll(() => collector.received).not.toEqual([])

@@ -119,15 +119,18 @@ test('each provider decides whether the gateway adds stream_options', async () =
 })
 
 test.each([
-  ['stop', 'fulfilled'],
-  [null, 'rejected'],
-])('a stream that ends without [DONE] after the finish reason %s is %s', async (reason, status) => {
-  const bench = await modelBench({})
-  bench.first.respond = (response) =>
-    response.writeHead(200, EVENTS).end(chunk({}) + chunk({}, reason))
-  const read = bench.post(PATH, { ...CALL, stream: true }).then((response) => response.text())
-  expect(await Promise.allSettled([read])).toMatchObject([{ status }])
-})
+  ['stop', false],
+  [null, true],
+])(
+  'a stream without [DONE] and with the finish reason %s has failed: %s',
+  async (reason, hasFailed) => {
+    const bench = await modelBench({})
+    bench.first.respond = (response) =>
+      response.writeHead(200, EVENTS).end(chunk({}) + chunk({}, reason))
+    const read = bench.post(PATH, { ...CALL, stream: true }).then((response) => response.text())
+    expect(/^data: \{"error":.*\n\n$/m.test(await read)).toBe(hasFailed)
+  },
+)
 
 test('a stream whose usage has no output tokens is counted by the estimate', async () => {
   const bench = await modelBench({})

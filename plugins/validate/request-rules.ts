@@ -8,7 +8,7 @@ import {
   type Operation,
 } from 'raftway/openapi'
 import type { Issue, RequestContext } from 'raftway/plugin'
-import { isAmbiguousPath, toLenientPath } from 'raftway/routing'
+import { isAmbiguousPath, normalPath, toLenientPath } from 'raftway/routing'
 import { Preparation } from 'raftway/util'
 import { compileSchemas } from './json-schema/evaluation.ts'
 import { jsonSchema, type SchemaNode } from './json-schema/schema.ts'
@@ -177,6 +177,23 @@ function* rulesOfText(text: string): Generator<undefined, FindRules> {
   }
 }
 
+/** Some servers ignore a final slash or the case of letters, so a path that a catch-all parameter matches may be another one to them. */
+function listSpellings({ paths }: OpenApi, path: string): readonly string[] {
+  const spellings = new Set([path])
+  for (const each of new Set([path, path.replace(/(?<=[^/])\/$/, '')])) {
+    const given = normalPath(each).slice(1).split('/')
+    const folded = given.map((text) => text.toLowerCase())
+    for (const { template } of paths.get(given.length) ?? []) {
+      const fixed = template.segments.map(({ names, texts }) =>
+        names.length === 0 ? texts[0] : undefined,
+      )
+      if (fixed.every((text, at) => text === undefined || text.toLowerCase() === folded[at]))
+        spellings.add(`/${fixed.map((text, at) => text ?? given[at]).join('/')}`)
+    }
+  }
+  return [...spellings]
+}
+
 /**
  * Finds the operation by the path that the target receives, because the target acts on that path. Falls back to the path that the
  * client requested, since some documents describe an API as its clients see it. Null: an OPTIONS request, which documents rarely
@@ -193,11 +210,9 @@ function matchOperation(
     if (found === null) continue
     // Some servers read `%2F` as a slash, or merge slashes.
     const lenient = isAmbiguousPath(each) ? toLenientPath(each) : each
-    // Some ignore a final slash, which a catch-all parameter matches.
-    const hasFinalSlash =
-      lenient.endsWith('/') && found.values.values().some((value) => value.includes('/'))
-    if (lenient === each && !hasFinalSlash) return found
-    const other = (hasFinalSlash ? [lenient, lenient.slice(0, -1)] : [lenient])
+    const isCatchAll = found.operation.templates[0].includes('+}')
+    if (lenient === each && !isCatchAll) return found
+    const other = (isCatchAll ? listSpellings(openApi, lenient) : [lenient])
       .map((reading) => findOperation(openApi, method, reading))
       .find((read) => read !== null && read.operation !== found.operation)
     if (!other) return found

@@ -89,7 +89,7 @@ test.each<UrlCase>([
       '/f/n/{p}': inPath('p', { schema: INTEGER }),
     },
     ['f/', 'f/a', 'f/a/b/c', 'f/n/1', 'f/a/'],
-    ['f/a/b/c/d', 'f/n/x', 'f/n/x/', 'f//n/x', 'f/../x', 'g/a'],
+    ['f/a/b/c/d', 'f/n/x', 'f/n/x/', 'f/N/x', 'f/N/x/', 'f//n/x', 'f/../x', 'g/a'],
   ]),
   [
     'x-catch-all',

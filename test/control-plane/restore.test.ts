@@ -15,7 +15,7 @@ import { COMPARED_PER_PAGE_MAX } from '#shared/protocols/comparison-protocol.ts'
 import { raftway, type Ran } from '../cli/terminal.ts'
 import { call, TestWatch } from '../conformance/api-client.ts'
 import { temporaryFolder } from '../kit/folders.ts'
-import { put } from '../kit/put.ts'
+import { confirming, put } from '../kit/put.ts'
 import { Cluster } from '../nodes/cluster.ts'
 import { ready } from '../nodes/node.ts'
 
@@ -261,9 +261,11 @@ test('every type of revocation is repeated, on more than one page', async () => 
   const { url, run } = site
   const names = Array.from({ length: COMPARED_PER_PAGE_MAX }, (_, at) => `c${at}`)
   const writeAll = (operation: object) =>
-    call(url, 'POST /v1/transactions', {
-      json: { operations: names.map((name) => ({ kind: 'Consumer', name, ...operation })) },
-    })
+    confirming('POST /v1/transactions', (line) =>
+      call(url, line, {
+        json: { operations: names.map((name) => ({ kind: 'Consumer', name, ...operation })) },
+      }),
+    )
   await writeAll({ op: 'put', spec: {} })
   const keys = ['rotated', 'disabled'].map((name, at) => ({ name, hash: String(at).repeat(64) }))
   const hmac = ['gone', 'kept', 'replaced'].map((keyId) => ({ keyId, secret: keyId.repeat(9) }))

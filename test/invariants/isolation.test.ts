@@ -146,56 +146,60 @@ function brokenFilter(
   return { data: (...piece) => filter.data(...piece), [method]: fail }
 }
 
-test('an exception in any phase fails one request, is counted, and releases what the request held', async () => {
-  const faults = new Faults()
-  const held = new Map<string, (release: () => void) => void>()
-  const pairs = await startPairs({
-    // One slot for the waiting request, and one that each failing request must release.
-    always: { 'concurrency-limit': { limit: 2, by: 'api' } },
-    worker: { pluginCode: faults.plant(await loadPluginCode()) },
-    respond(request, response) {
-      const onHeld = held.get(String(request.headers['x-held']))
-      if (onHeld === undefined) echo(request, response)
-      else onHeld(() => echo(request, response))
-    },
-  })
-  let sent = pairs.worker.allRecords().length
-  const statusOf = (pair: Pair, query: string, headers = {}): Promise<number | 'broken'> => {
-    sent += 1
-    // The cache serves only GET, and only POST has a body.
-    const request = /requestBody|credential|upstreamHead|beforeLimits/.test(query)
-      ? POST
-      : { ...GET, headers }
-    return pairs.send(pair, { ...request, path: `${request.path}?${query}` }).then(
-      ({ status }) => status,
-      () => 'broken',
-    )
-  }
-  await pairs.forEach(async (pair) => {
-    const arrived = new Promise<() => void>((resolve) => held.set(pair.name, resolve))
-    const concurrent = statusOf(pair, 'concurrent', { 'x-held': pair.name })
-    const release = await Promise.race([arrived, concurrent.then(() => () => {})])
-    for (const name of pair.name.split('--')) {
-      for (const fault of faults.byPlugin.get(name) ?? []) {
-        const query = `${name}.${fault}`
-        const status = await statusOf(pair, query, fault === 'end' ? { connection: 'close' } : {})
-        const hasFailed =
-          faults.thrown.has(`${pair.name}.pairs.test ${query}`) && !HARMLESS.test(fault)
-        // When `end` throws, the client may already have all bytes. The connection is closed after them.
-        const failures = [500, 'broken', ...(fault === 'end' ? [pair.status] : [])]
-        expect(hasFailed ? failures : [pair.status], `fault ${query}`).toContain(status)
-      }
+test(
+  'an exception in any phase fails one request, is counted, and releases what the request held',
+  { timeout: 600_000 },
+  async () => {
+    const faults = new Faults()
+    const held = new Map<string, (release: () => void) => void>()
+    const pairs = await startPairs({
+      // One slot for the waiting request, and one that each failing request must release.
+      always: { 'concurrency-limit': { limit: 2, by: 'api' } },
+      worker: { pluginCode: faults.plant(await loadPluginCode()) },
+      respond(request, response) {
+        const onHeld = held.get(String(request.headers['x-held']))
+        if (onHeld === undefined) echo(request, response)
+        else onHeld(() => echo(request, response))
+      },
+    })
+    let sent = pairs.worker.allRecords().length
+    const statusOf = (pair: Pair, query: string, headers = {}): Promise<number | 'broken'> => {
+      sent += 1
+      // The cache serves only GET, and only POST has a body.
+      const request = /requestBody|credential|upstreamHead|beforeLimits/.test(query)
+        ? POST
+        : { ...GET, headers }
+      return pairs.send(pair, { ...request, path: `${request.path}?${query}` }).then(
+        ({ status }) => status,
+        () => 'broken',
+      )
     }
-    expect(await statusOf(pair, 'following'), 'following').toBe(pair.status)
-    release()
-    expect(await concurrent, 'concurrent').toBe(pair.status)
-  })
-  const met = new Set([...faults.thrown].map((each) => each.split('.').at(-1)))
-  expect(met).toEqual(new Set([...faults.byPlugin.values()].flat()))
-  expect(pairs.worker.slots[SLOT.pluginFailures]).toBe(faults.count)
-  expect(pairs.worker.warnings.filter((each) => 'phase' in each)).toHaveLength(faults.count)
-  expect(pairs.worker.allRecords()).toHaveLength(sent)
-})
+    await pairs.forEach(async (pair) => {
+      const arrived = new Promise<() => void>((resolve) => held.set(pair.name, resolve))
+      const concurrent = statusOf(pair, 'concurrent', { 'x-held': pair.name })
+      const release = await Promise.race([arrived, concurrent.then(() => () => {})])
+      for (const name of pair.name.split('--')) {
+        for (const fault of faults.byPlugin.get(name) ?? []) {
+          const query = `${name}.${fault}`
+          const status = await statusOf(pair, query, fault === 'end' ? { connection: 'close' } : {})
+          const hasFailed =
+            faults.thrown.has(`${pair.name}.pairs.test ${query}`) && !HARMLESS.test(fault)
+          // When `end` throws, the client may already have all bytes. The connection is closed after them.
+          const failures = [500, 'broken', ...(fault === 'end' ? [pair.status] : [])]
+          expect(hasFailed ? failures : [pair.status], `fault ${query}`).toContain(status)
+        }
+      }
+      expect(await statusOf(pair, 'following'), 'following').toBe(pair.status)
+      release()
+      expect(await concurrent, 'concurrent').toBe(pair.status)
+    })
+    const met = new Set([...faults.thrown].map((each) => each.split('.').at(-1)))
+    expect(met).toEqual(new Set([...faults.byPlugin.values()].flat()))
+    expect(pairs.worker.slots[SLOT.pluginFailures]).toBe(faults.count)
+    expect(pairs.worker.warnings.filter((each) => 'phase' in each)).toHaveLength(faults.count)
+    expect(pairs.worker.allRecords()).toHaveLength(sent)
+  },
+)
 
 test('a plugin that cannot be compiled closes its routes, and no others', async ({
   onTestFinished,

@@ -128,7 +128,7 @@ test.each([
     bench.first.respond = (response) =>
       response.writeHead(200, EVENTS).end(chunk({}) + chunk({}, reason))
     const read = bench.post(PATH, { ...CALL, stream: true }).then((response) => response.text())
-    expect(/^data: \{"error":.*\n\n$/m.test(await read)).toBe(hasFailed)
+    expect((await read).includes('the stream ended before it was complete')).toBe(hasFailed)
   },
 )
 

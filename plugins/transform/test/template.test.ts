@@ -135,9 +135,9 @@ test.each([
   const a = Array.from({ length: 5_000 }, (_, at) => at)
   const names = Object.fromEntries(a.map((at) => [`name${at}`, at]))
   const body = { a, names, empty: a.map(() => ''), text: 'a'.repeat(500_000) }
-  const ms = await processorMs(() =>
-    expect(fill(template, body, 'text')).toMatch(/_MAX\)\. Raise bodyBytesMax/),
-  )
+  const run = () => expect(fill(template, body, 'text')).toMatch(/_MAX\)\. Raise bodyBytesMax/)
+  // One run may have to collect the garbage of other files in this process.
+  const ms = Math.min(await processorMs(run), await processorMs(run))
   // The bound is about 20 ms. The rest is for compiling and collecting garbage.
   expect(normalizedMs(ms)).toBeLessThan(200)
 })

@@ -193,11 +193,12 @@ test('a stopping gateway closes tunnels after the stop timeout, also those opene
   const stopped = gateway.stop({ quietMs: 1_000, drainMs: 1_200 })
   late.write(UPGRADE)
   await readUntil(late, (text) => text.endsWith('hello'))
-  await until('most of the time', () => performance.now() - startedAt > 1_100)
   for (const socket of [early, late]) {
     socket.write('still there')
     await readUntil(socket, (text) => text.endsWith('still there'))
   }
+  await Promise.race(failed)
+  expect(performance.now() - startedAt).toBeGreaterThan(1_100)
   await stopped
   expect(await Promise.all(failed)).toMatchObject([{ code: 'ECONNRESET' }, { code: 'ECONNRESET' }])
   await until('both records', () => gateway.records.length === 2)
